@@ -46,9 +46,22 @@ BEGIN
 END $$;
 CREATE FUNCTION kluster.large_object_owner(rights text) RETURNS oid
 	AS 'MODULE_PATHNAME', 'kluster_large_object_owner' LANGUAGE C STRICT STABLE;
-CREATE FUNCTION kluster.large_object_comment(oid, catalog name) RETURNS text
+CREATE FUNCTION kluster.large_object_description(oid, catalog name) RETURNS text
 	LANGUAGE sql STRICT STABLE SET search_path = pg_catalog, pg_temp
 	AS $$ SELECT description FROM pg_description WHERE objoid = $1 AND classoid = 'pg_largeobject'::regclass AND $2 = 'pg_largeobject' $$;
+CREATE FUNCTION kluster.large_object_description(oid) RETURNS text
+	LANGUAGE sql STRICT STABLE SET search_path = pg_catalog, pg_temp
+	AS $$ SELECT CASE WHEN EXISTS (SELECT FROM pg_class WHERE oid = $1) THEN obj_description($1, 'pg_class')
+		ELSE (SELECT description FROM pg_description WHERE objoid = $1 AND objsubid = 0 ORDER BY classoid = 'pg_largeobject'::regclass LIMIT 1) END $$;
+CREATE FUNCTION kluster.large_object_description(classid oid, objid oid, objsubid integer) RETURNS text
+	LANGUAGE sql STRICT STABLE SET search_path = pg_catalog, pg_temp
+	AS $$ SELECT 'large object ' || oid FROM pg_largeobject_metadata WHERE oid = $2 $$;
+CREATE FUNCTION kluster.description_support(internal) RETURNS internal
+	AS 'MODULE_PATHNAME', 'kluster_description_support' LANGUAGE C STRICT;
+ALTER FUNCTION pg_catalog.obj_description(oid) SUPPORT kluster.description_support;
+ALTER FUNCTION pg_catalog.obj_description(oid, name) SUPPORT kluster.description_support;
+ALTER FUNCTION pg_catalog.pg_describe_object(oid, oid, integer) SUPPORT kluster.description_support;
+ALTER FUNCTION kluster.shown_description(oid, oid, integer) SUPPORT kluster.description_support;
 CREATE FUNCTION kluster.large_object_acl(rights text) RETURNS aclitem[]
 	AS 'MODULE_PATHNAME', 'kluster_large_object_acl' LANGUAGE C STRICT STABLE;
 

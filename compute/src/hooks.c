@@ -43,6 +43,7 @@
 #include "definitions/log/ddl_work.h"
 #include "definitions/replay/folded_calls.h"
 #include "definitions/roles/lent_rights.h"
+#include "definitions/roles/own_tables.h"
 #include "definitions/sequences/sequence_block.h"
 #include "definitions/sequences/sequence_session.h"
 #include "definitions/sequences/sequence_support.h"
@@ -61,7 +62,6 @@
 #include "large_objects/descriptor.h"
 #include "large_objects/first_object.h"
 #include "large_objects/object_statements.h"
-#include "large_objects/object_trigger.h"
 #include "large_objects/shown_objects.h"
 #include "read/expressions/term.h"
 #include "read/calls.h"
@@ -90,6 +90,7 @@
 #include "remote/statements/progress.h"
 #include "remote/transactions/transaction.h"
 #include "remote/transactions/two_phase.h"
+#include "replaced_triggers.h"
 #include "table/dump.h"
 #include "table/part_query.h"
 #include "table/shown_kind.h"
@@ -274,7 +275,7 @@ needs_hook(Oid function)
 {
 	return (other_needs_hook != NULL && other_needs_hook(function)) || kluster_must_stay_a_call(function) ||
 		   kluster_is_guarded(function) || kluster_names_shown_catalog(function) ||
-		   kluster_is_object_trigger(function) || kluster_reads_object_catalog(function);
+		   kluster_replacement_of(function) != NULL || kluster_reads_object_catalog(function);
 }
 
 static void
@@ -283,8 +284,8 @@ around_call(FmgrHookEventType event, FmgrInfo *function, Datum *argument)
 	if (other_call != NULL)
 		other_call(event, function, argument);
 	kluster_guard_call(event, function);
-	if (event == FHET_START && kluster_is_object_trigger(function->fn_oid))
-		function->fn_addr = kluster_object_trigger;
+	if (event == FHET_START && kluster_replacement_of(function->fn_oid) != NULL)
+		function->fn_addr = kluster_replacement_of(function->fn_oid);
 }
 
 /* PostgreSQL has checked the privileges of a query or of COPY. */
@@ -292,7 +293,7 @@ static bool
 check_permissions(KLUSTER_PERMISSION_PARAMETERS, bool raises)
 {
 	return (other_permissions == NULL || other_permissions(KLUSTER_PERMISSION_ARGUMENTS, raises)) &&
-		   kluster_permits_parts(permissions, raises);
+		   kluster_permits_parts(permissions, raises) && kluster_permits_own_tables(permissions, raises);
 }
 
 static void

@@ -54,10 +54,18 @@ existing(Oid id, KlusterObject *object)
 	return object;
 }
 
+/* What a descriptor for writing reads: all commits, also those after the snapshot of the transaction. */
 static KlusterObject *
 newest_object(Oid id)
 {
-	return existing(id, object_or_note(id));
+	KlusterObject *object = existing(id, object_or_note(id));
+
+	if (IsolationUsesXactSnapshot() && !object->is_local && !kluster_has_changed_object(id) &&
+		!kluster_is_newest_version(object))
+		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+						errmsg("could not serialize access, because large object %u was changed", id),
+						errhint("Run the transaction again, or open the object only for reading.")));
+	return object;
 }
 
 /* PostgreSQL would read the state from before the statement, which the shards no longer have. */
@@ -67,7 +75,7 @@ kluster_object_to_read(Oid id)
 	const KlusterObjectChange *change = kluster_unseen_object_change(id);
 
 	if (change == NULL)
-		return newest_object(id);
+		return existing(id, object_or_note(id));
 	if (change->unlinked != NULL)
 		return change->unlinked;
 	if (!change->creates)
@@ -148,14 +156,22 @@ forget_descriptors(void *argument)
 }
 
 static int
-number_for(KlusterDescriptor *descriptor)
+free_number(void)
 {
-	static MemoryContextCallback end = {forget_descriptors};
-	MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
 	int number = 0;
 
 	while (number < list_length(descriptors) && list_nth(descriptors, number) != NULL)
 		number++;
+	return number;
+}
+
+static int
+number_for(KlusterDescriptor *descriptor)
+{
+	static MemoryContextCallback end = {forget_descriptors};
+	MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
+	int number = free_number();
+
 	if (number == list_length(descriptors))
 	{
 		descriptors = lappend(descriptors, NULL);
@@ -183,7 +199,7 @@ kluster_open_descriptor(Oid id, bool writes)
 		follow(descriptor, object);
 
 		/* A query for the sizes of all objects opens each of them, and closes none. */
-		if (writes || list_length(descriptors) >= MOST_KEPT / KLUSTER_OBJECT_PIECE ||
+		if (writes || free_number() >= MOST_KEPT / KLUSTER_OBJECT_PIECE ||
 			fill_window(descriptor, 0, KLUSTER_OBJECT_PIECE))
 			return number_for(descriptor);
 	}

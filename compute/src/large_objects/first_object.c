@@ -21,9 +21,18 @@
 static bool has_planned_creation = false;
 
 static bool
+begins_word(const char *source, const char *beginning)
+{
+	for (const char *at = source; (at = strcasestr(at, beginning)) != NULL; at++)
+		if (at == source || (!isalnum((unsigned char) at[-1]) && at[-1] != '_'))
+			return true;
+	return false;
+}
+
+static bool
 names_creation(const char *source)
 {
-	return strcasestr(source, "lo_from_bytea") != NULL || strcasestr(source, "lo_creat") != NULL;
+	return begins_word(source, "lo_from_bytea") || begins_word(source, "lo_creat");
 }
 
 static bool

@@ -85,6 +85,12 @@ kluster_note_object_unlink(const KlusterObject *object)
 	entry_of(object->id)->last->unlinked = copy;
 }
 
+bool
+kluster_has_changed_object(Oid id)
+{
+	return entry_of(id) != NULL && entry_of(id)->last != NULL;
+}
+
 const KlusterObjectChange *
 kluster_unseen_object_change(Oid id)
 {

@@ -29,4 +29,6 @@ extern const KlusterObjectChange *kluster_unseen_object_change(Oid id);
 /* At the rollback of a subtransaction. */
 extern void kluster_abort_object_changes(SubTransactionId aborted);
 
+extern bool kluster_has_changed_object(Oid id);
+
 #endif

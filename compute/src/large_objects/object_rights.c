@@ -14,6 +14,7 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
+#include "utils/inval.h"
 #include "utils/snapmgr.h"
 
 #include "large_objects/object_rights.h"
@@ -35,10 +36,31 @@ kluster_role_token(const char *name)
 	return psprintf("<%s>", digits);
 }
 
+KlusterLock *
+kluster_role_name_lock(const char *name, LOCKMODE mode)
+{
+	return kluster_name_lock(psprintf("large objects of role %s", name), mode);
+}
+
+/* The role may have another name after the wait, or be gone. */
+static char *
+kept_name(Oid role)
+{
+	char *name;
+
+	do
+	{
+		name = GetUserNameFromId(role, false);
+		kluster_acquire(kluster_role_name_lock(name, AccessShareLock), false, false);
+		AcceptInvalidationMessages();
+	} while (strcmp(name, GetUserNameFromId(role, false)) != 0);
+	return name;
+}
+
 static char *
 token_of(Oid role)
 {
-	return kluster_role_token(role == ACL_ID_PUBLIC ? "" : GetUserNameFromId(role, false));
+	return kluster_role_token(role == ACL_ID_PUBLIC ? "" : kept_name(role));
 }
 
 char *

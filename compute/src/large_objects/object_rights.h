@@ -12,7 +12,12 @@
 
 #include "utils/acl.h"
 
+#include "cluster/locks/lock.h"
+
 extern char *kluster_role_token(const char *name);
+
+/* Whoever stores a name shares this lock on its compute node. A rename or a drop of the role takes it on all nodes. */
+extern KlusterLock *kluster_role_name_lock(const char *name, LOCKMODE mode);
 
 /* `acl`: NULL for the default privileges. */
 extern char *kluster_rights_text(Oid owner, const Acl *acl);

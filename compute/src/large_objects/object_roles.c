@@ -6,6 +6,7 @@
 #include "lib/stringinfo.h"
 
 #include "base/quote.h"
+#include "cluster/locks/table_locks.h"
 #include "large_objects/object_rights.h"
 #include "large_objects/object_roles.h"
 #include "large_objects/object_tables.h"
@@ -30,10 +31,8 @@ follow_in(uint32 shard, const char *database, const char *name, const char *new_
 	appendStringInfoString(&table, ".`" KLUSTER_OBJECTS_NAME "`");
 	search = psprintf("FROM %s WHERE LOCATE('%s', rights) > 0", table.data, token);
 
-	/* Open transactions may commit or roll back, so both states count. */
-	if (!kluster_has_row(kluster_ddl_connection(shard),
-						 psprintf("SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; SELECT 1 %s LIMIT 1",
-								  search)) &&
+	/* The snapshot of this transaction may lack objects, and only this transaction sees its own. */
+	if (!kluster_has_row(kluster_ddl_connection(shard), psprintf("SELECT 1 %s LIMIT 1", search)) &&
 		!kluster_has_row(kluster_connection(shard, KLUSTER_READ), psprintf("SELECT 1 %s LIMIT 1", search)))
 		return;
 	connection = kluster_connection(shard, KLUSTER_WRITE);
@@ -63,6 +62,7 @@ kluster_follow_role_in_objects(const char *name, const char *new_name)
 		strlen(SCHEMA_SUFFIX));
 	ListCell *cell;
 
+	(void) kluster_take_locks(list_make1(kluster_role_name_lock(name, AccessExclusiveLock)), false);
 	for (int i = 0; i < topology->shard_count; i++)
 		foreach(cell, kluster_rows(kluster_ddl_connection(topology->shards[i].id), databases))
 			follow_in(topology->shards[i].id, ((char **) lfirst(cell))[0], name, new_name);

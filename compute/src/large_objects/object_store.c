@@ -8,12 +8,16 @@
 #include "common/pg_prng.h"
 #include "nodes/makefuncs.h"
 #include "storage/large_object.h"
+#include "utils/lsyscache.h"
 
 #include "base/assertion.h"
 #include "base/compat.h"
 #include "definitions/sequences/sequence_session.h"
 #include "large_objects/object_store.h"
 #include "large_objects/object_tables.h"
+#include "remote/connection.h"
+#include "table/shape_text.h"
+#include "table/table_shape.h"
 
 KlusterObject *
 kluster_stored_object(Oid id, bool locks)
@@ -34,6 +38,18 @@ kluster_stored_object(Oid id, bool locks)
 	object = palloc(sizeof(KlusterObject));
 	*object = (KlusterObject){id, row[0], row[1], strtoll(row[2], NULL, 10), strtoll(row[3], NULL, 10)};
 	return object;
+}
+
+bool
+kluster_is_newest_version(const KlusterObject *object)
+{
+	KlusterTableShape *place =
+		kluster_read_place(get_relname_relid(KLUSTER_OBJECTS_NAME, get_namespace_oid("kluster", false)));
+
+	return kluster_has_row(kluster_ddl_connection(linitial_int(kluster_shards_of(place))),
+						   psprintf("SELECT 1 FROM %s WHERE id = %u AND version = " INT64_FORMAT,
+									kluster_table_text(place->database, place->table), object->id,
+									object->version));
 }
 
 static bool

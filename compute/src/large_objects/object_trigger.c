@@ -3,30 +3,15 @@
  */
 #include "postgres.h"
 
-#include "catalog/pg_language.h"
-#include "catalog/pg_proc.h"
 #include "commands/trigger.h"
+#include "executor/executor.h"
 #include "executor/spi.h"
 #include "utils/fmgroids.h"
 #include "utils/rel.h"
-#include "utils/syscache.h"
 
 #include "large_objects/object_trigger.h"
+#include "read/own_changes.h"
 #include "table/part.h"
-
-bool
-kluster_is_object_trigger(Oid function)
-{
-	HeapTuple row = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
-	bool is_it;
-
-	if (!HeapTupleIsValid(row))
-		return false;
-	is_it = ((Form_pg_proc) GETSTRUCT(row))->prolang == ClanguageId &&
-			strcmp(NameStr(((Form_pg_proc) GETSTRUCT(row))->proname), "lo_manage") == 0;
-	ReleaseSysCache(row);
-	return is_it;
-}
 
 static Oid
 object_in(const TriggerData *trigger, HeapTuple row)
@@ -42,18 +27,25 @@ object_in(const TriggerData *trigger, HeapTuple row)
 	return value == NULL ? InvalidOid : atooid(value);
 }
 
-/* A row that moves between generated partitions fires the trigger for its UPDATE, and then for a DELETE. */
+/* An UPDATE that moves a row between generated partitions fires the triggers for DELETE. */
 static bool
-is_only_moved(FmgrInfo *function, const TriggerData *trigger, Oid object)
+is_only_moved(const TriggerData *trigger)
 {
-	Oid *updated = function->fn_extra;
+	EState *statement = kluster_changing_statement();
+	ListCell *cell;
 
-	if (updated == NULL)
-		function->fn_extra = updated = MemoryContextAllocZero(function->fn_mcxt, sizeof(Oid));
-	if (TRIGGER_FIRED_BY_UPDATE(trigger->tg_event))
-		*updated = object;
-	return TRIGGER_FIRED_BY_DELETE(trigger->tg_event) && *updated == object &&
-		   OidIsValid(kluster_table_of_part(RelationGetRelid(trigger->tg_relation)));
+	if (statement == NULL || !TRIGGER_FIRED_BY_DELETE(trigger->tg_event) ||
+		!OidIsValid(kluster_table_of_part(RelationGetRelid(trigger->tg_relation))))
+		return false;
+	foreach(cell, statement->es_opened_result_relations)
+	{
+		ResultRelInfo *table = lfirst(cell);
+
+		for (int i = 0; table->ri_TrigDesc != NULL && i < table->ri_TrigDesc->numtriggers; i++)
+			if (&table->ri_TrigDesc->triggers[i] == trigger->tg_trigger)
+				return !bms_is_empty(ExecGetUpdatedCols(table, statement));
+	}
+	return false;
 }
 
 Datum
@@ -68,7 +60,7 @@ kluster_object_trigger(PG_FUNCTION_ARGS)
 		elog(ERROR, "lo_manage must be a trigger for each row, with the name of a column");
 	updates = TRIGGER_FIRED_BY_UPDATE(trigger->tg_event);
 	former = object_in(trigger, trigger->tg_trigtuple);
-	if (OidIsValid(former) && !is_only_moved(fcinfo->flinfo, trigger, former) &&
+	if (OidIsValid(former) && !is_only_moved(trigger) &&
 		(updates ? former != object_in(trigger, trigger->tg_newtuple)
 				 : TRIGGER_FIRED_BY_DELETE(trigger->tg_event)))
 		(void) OidFunctionCall1(F_LO_UNLINK, ObjectIdGetDatum(former));

@@ -8,7 +8,6 @@
 
 #include "fmgr.h"
 
-extern bool kluster_is_object_trigger(Oid function);
 extern Datum kluster_object_trigger(PG_FUNCTION_ARGS);
 
 #endif

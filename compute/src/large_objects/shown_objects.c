@@ -11,6 +11,7 @@
 #include "large_objects/first_object.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
+#include "nodes/supportnodes.h"
 #include "parser/analyze.h"
 #include "parser/parse_func.h"
 #include "parser/parsetree.h"
@@ -33,6 +34,7 @@
 /* A snapshot from before the first object cannot read the tables, and need not. */
 #define HAS_TABLES "EXISTS (SELECT FROM pg_sequence WHERE seqrelid = '" KLUSTER_OBJECT_IDS "'::regclass)"
 
+PG_FUNCTION_INFO_V1(kluster_description_support);
 PG_FUNCTION_INFO_V1(kluster_has_object_privilege);
 
 static bool
@@ -122,27 +124,40 @@ replace_catalog(Query *query, int number, const char *source)
 	kluster_replace_by_subquery(query, entry, all_rows(entry->relid, shown));
 }
 
-/* The body of obj_description() does not tell that it is about large objects. */
-static void
-replace_description(FuncExpr *call)
+static bool
+is_catalog_of_objects(const Const *catalog)
 {
-	const Const *catalog = lsecond(call->args);
-	Oid function;
+	if (!IsA(catalog, Const) || catalog->constisnull)
+		return false;
+	return catalog->consttype == NAMEOID ? names_objects(NameStr(*DatumGetName(catalog->constvalue)))
+										 : DatumGetObjectId(catalog->constvalue) == LargeObjectRelationId;
+}
 
-	if (!IsA(catalog, Const) || catalog->constisnull ||
-		!names_objects(NameStr(*DatumGetName(catalog->constvalue))))
-		return;
-	function = LookupFuncName(list_make2(makeString("kluster"), makeString("large_object_comment")), 2,
-							  (Oid[]){OIDOID, NAMEOID}, true);
-	if (OidIsValid(function))
-		call->funcid = function;
+/* The planner calls it for obj_description() and pg_describe_object(), which would read the catalogs of this compute node. */
+Datum
+kluster_description_support(PG_FUNCTION_ARGS)
+{
+	Node *request = (Node *) PG_GETARG_POINTER(0);
+	FuncExpr *call;
+	Oid *types;
+	int count;
+
+	if (!IsA(request, SupportRequestSimplify))
+		PG_RETURN_POINTER(NULL);
+	call = ((SupportRequestSimplify *) request)->fcall;
+	(void) get_func_signature(call->funcid, &types, &count);
+	if (count == 1 ? !kluster_has_object_tables()
+				   : !is_catalog_of_objects(list_nth(call->args, count == 2 ? 1 : 0)))
+		PG_RETURN_POINTER(NULL);
+	call = copyObject(call);
+	call->funcid = LookupFuncName(list_make2(makeString("kluster"), makeString("large_object_description")),
+								  count, types, false);
+	PG_RETURN_POINTER(call);
 }
 
 static bool
 replace_catalogs(Node *node, void *source)
 {
-	if (node != NULL && IsA(node, FuncExpr) && ((FuncExpr *) node)->funcid == F_OBJ_DESCRIPTION_OID_NAME)
-		replace_description((FuncExpr *) node);
 	if (node != NULL && IsA(node, FuncExpr))
 		kluster_note_planned_call(((FuncExpr *) node)->funcid);
 	if (node == NULL || !IsA(node, Query))

@@ -206,28 +206,36 @@ kluster_end_changes_level(int level, bool is_commit)
 	deepest = level - 1;
 }
 
-/* Number of tables that running statements change. */
-static int changing = 0;
+/* The running statements, once for each table that they change. */
+static List *changing = NIL;
 
 static void
 end_changing(void *argument)
 {
-	changing--;
+	changing = list_delete_ptr(changing, argument);
 }
 
 void
 kluster_begin_changing(EState *estate)
 {
 	MemoryContextCallback *end = MemoryContextAlloc(estate->es_query_cxt, sizeof(MemoryContextCallback));
+	MemoryContext caller = MemoryContextSwitchTo(TopMemoryContext);
 
 	end->func = end_changing;
-	end->arg = NULL;
+	end->arg = estate;
 	MemoryContextRegisterResetCallback(estate->es_query_cxt, end);
-	changing++;
+	changing = lappend(changing, estate);
+	MemoryContextSwitchTo(caller);
 }
 
 bool
 kluster_is_changing_rows(void)
 {
-	return changing > 0;
+	return changing != NIL;
+}
+
+EState *
+kluster_changing_statement(void)
+{
+	return changing == NIL ? NULL : llast(changing);
 }

@@ -38,6 +38,9 @@ extern void kluster_begin_changing(EState *estate);
 /* Is a statement running that changes rows one by one? */
 extern bool kluster_is_changing_rows(void);
 
+/* The innermost one; NULL: none. */
+extern EState *kluster_changing_statement(void);
+
 /* Grows with each change of this session. */
 extern uint64 kluster_noted_changes(void);
 

@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "access/transam.h"
 #include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "catalog/namespace.h"
@@ -29,6 +30,7 @@ PG_FUNCTION_INFO_V1(kluster_show_comps);
 
 /* The document to publish when this transaction commits; NULL if there is none. */
 static char *pending_document = NULL;
+static TransactionId pending_in = InvalidTransactionId; /* may be a subtransaction that is rolled back */
 static uint64 pending_generation = 0;
 static KlusterRefusal pending_refusal = KLUSTER_OPEN;
 
@@ -44,7 +46,7 @@ kluster_end_topology_change(bool committed)
 {
 	if (pending_document == NULL)
 		return;
-	if (committed)
+	if (committed && TransactionIdDidCommit(pending_in))
 		kluster_publish_topology(pending_document, strlen(pending_document), pending_generation,
 								 pending_refusal);
 	pfree(pending_document);
@@ -57,6 +59,7 @@ remember_for_commit(char *document, const KlusterTopology *topology)
 	if (pending_document != NULL)
 		pfree(pending_document);
 	pending_document = MemoryContextStrdup(TopMemoryContext, document);
+	pending_in = GetCurrentTransactionId();
 	pending_generation = topology->generation;
 	pending_refusal = topology->refuses;
 }

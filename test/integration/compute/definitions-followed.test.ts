@@ -68,6 +68,12 @@ test('objects created on one compute node can be used on the other at once', asy
   }
 });
 
+test('the other compute node applies a migration in one transaction', async () => {
+  await one.query('CREATE SCHEMA half_1; CREATE SCHEMA half_2');
+  const transactions = "SELECT count(DISTINCT xmin::text)::int FROM pg_namespace WHERE nspname ~ '^half_'";
+  expect(await first(await other.session(), transactions)).toBe(1);
+});
+
 test('a new constraint waits for running writes through another compute node', async () => {
   const two = await other.session();
   await one.query('CREATE TABLE busy (a int); CREATE DOMAIN above AS int; CREATE TABLE busier (a above)');

@@ -371,6 +371,21 @@ describe('secrets', () => {
     expect((await session.query('SELECT * FROM kluster.shards()')).rows).toHaveLength(2);
   });
 
+  it('the roles for all data neither read passwords nor change tables of the extension', async () => {
+    await session.query('SET ROLE pg_read_all_data');
+    await expect(session.query('TABLE kluster.topology')).rejects.toMatchObject({ code: '42501' });
+    await session.query('SET ROLE pg_write_all_data');
+    await expect(session.query('DELETE FROM kluster.sequences')).rejects.toMatchObject({ code: '42501' });
+  });
+
+  it('a topology that is rolled back to a savepoint does not count', async () => {
+    const smaller = { ...node.topology, generation: 9, shards: node.topology.shards.slice(0, 1) };
+    await session.query('BEGIN; SAVEPOINT before');
+    await session.query('SELECT kluster.set_topology($1)', [smaller]);
+    await session.query('ROLLBACK TO before; COMMIT');
+    expect((await session.query('SELECT * FROM kluster.shards()')).rows).toHaveLength(2);
+  });
+
   it('an older topology is refused; the error for an invalid one names the field', async () => {
     const older = JSON.stringify({ ...node.topology, generation: 0 });
     await expect(session.query('SELECT kluster.set_topology($1)', [older])).rejects.toMatchObject({

@@ -109,3 +109,114 @@ do $$ begin execute format('alter database %I set role = a_owner', current_datab
 create table t (id int)
 do $$ begin execute format('alter database %I reset role', current_database()); end $$
 B: select * from t
+
+-- case: drop-of-missing-temporary-table
+drop table if exists pg_temp.scratch
+create function report() returns int language plpgsql as $$ begin drop table if exists pg_temp.work; create temp table work as select 1 as a; return (select a from work); end $$
+B: select report()
+drop view if exists pg_temp.v
+drop sequence if exists pg_temp.s
+
+-- case: drop-of-temporary-and-missing-table
+create temp table step1 (a int)
+drop table if exists step1, step2
+select to_regclass('step1')
+
+-- case: temporary-schema-last-in-path
+create type status as enum ('new'); create temp table status (a int)
+set search_path = public, pg_temp
+alter type status add value 'done'
+B: select enum_range(null::status)
+
+-- case: skipped-materialized-view-is-created-on-other-node
+create view old_source as select 1 as a; create materialized view m as select * from old_source
+begin; create materialized view if not exists m as select 2 as a
+B: drop view old_source cascade
+commit
+B: select to_regclass('m')
+
+-- case: skipped-extension-is-created-on-other-node
+create schema old; create extension citext schema old; create collation plain from "C"
+begin; create extension if not exists citext; create collation if not exists plain from "C"
+B: drop schema old cascade; drop collation plain
+commit
+B: select to_regtype('citext'), to_regcollation('plain')
+
+-- case: predecessor-is-renamed-meanwhile
+create table t (id int primary key); alter table t rename to t_old
+begin; create table t (id int primary key)
+B: alter index t_pkey rename to t_old_pkey
+commit
+B: select conname from pg_constraint where conrelid = 't'::regclass
+
+-- case: predecessor-with-truncated-name
+create table subscription_invoice_line_item_adjustments_2023 (billing_account_reference_id int); create table subscription_invoice_line_item_adjustments_2024 (billing_account_reference_id int)
+create index on subscription_invoice_line_item_adjustments_2023 (billing_account_reference_id)
+begin; create index on subscription_invoice_line_item_adjustments_2024 (billing_account_reference_id)
+B: drop table subscription_invoice_line_item_adjustments_2023
+commit
+B: select indexname from pg_indexes where schemaname = 'public'
+
+-- case: known-function-changes-schema
+create schema staging; create table staging.t (a int); insert into staging.t values (1)
+create function f(bigint) returns text language sql as $$ select 'old' $$; create function staging.f(int) returns text language sql as $$ select 'new' $$
+begin; create view v as select f(a) from staging.t
+B: alter function staging.f(int) set schema public
+commit
+B: select * from v
+
+-- case: drop-owned-after-new-table-of-tenant
+create role case_tenant; create role case_report; grant case_tenant, case_report to current_user
+create schema authorization case_tenant create table t (id serial primary key, body oid) grant select on t to case_report
+set role case_tenant; insert into t (body) values (lo_from_bytea(7, 'a')); grant select on large object 7 to case_report; reset role
+B: select relacl from pg_class where oid = 'case_tenant.t'::regclass
+B: begin; drop owned by case_tenant, case_report cascade; drop role case_tenant, case_report; commit
+select count(*) from pg_largeobject_metadata
+
+-- case: text-form-changes-values
+create materialized view m as select '<?xml version="1.0" encoding="UTF-8"?><a/>'::xml as x, 'a & (b & c)'::tsquery as q
+select x::text, q = 'a & (b & c)' from m
+B: select x::text, q = 'a & (b & c)' from m
+
+-- case: inventory-names-temporary-table
+create table app_orders (id int); create temp table app_scratch (id int)
+create materialized view inventory as select oid::regclass as tab, relname from pg_class where relname like 'app\_%'
+B: select relname from inventory order by 1
+
+-- case: index-condition-takes-stored-rows
+create function active() returns int immutable language sql as 'select 1'
+create materialized view m as select 1 as id, 1 as state, current_setting('app.batch', true) as batch
+create unique index partial on m (state) where state = active(); create unique index whole on m (id)
+set app.batch = 'monday'
+refresh materialized view concurrently m
+B: select * from m
+
+-- case: temporary-function-converts-distributed-column
+create table t (id int primary key, n int); insert into t values (1, 1), (2, 2)
+K: alter table t set (distribute_by = id, partitions = 2)
+create function pg_temp.cents(int) returns bigint language sql as 'select $1 * 100::bigint'
+alter table t alter n type bigint using pg_temp.cents(n)
+B: set statement_timeout = '15s'; select * from t order by id
+
+-- case: domain-check-does-not-accept-null
+create function local_time(z text) returns timestamp stable language plpgsql as $$ begin return now() at time zone z; end $$; create domain zone_name as text check (local_time(value) is not null)
+create table account (id int primary key, zones zone_name[] default '{UTC}')
+B: set statement_timeout = '15s'; insert into account (id) values (1) returning zones::text
+
+-- case: long-migration-swaps-schemas
+create schema live; create schema green; create view live.v as select 1 as a; create view green.v as select 2 as a
+begin; comment on view live.v is 'retired'
+do $$ begin for i in 1..35 loop execute format('create view green.w%s as select 1 as a', i); end loop; end $$
+B: create view unrelated as select 1 as a
+alter schema live rename to blue; alter schema green rename to live
+commit
+B: set statement_timeout = '15s'; select * from live.v
+
+-- case: partitioned-table-added-to-extension
+create extension citext; create table t (id int primary key) partition by range (id); create table t1 partition of t default
+alter extension citext add table t
+insert into t values (1)
+B: truncate t
+alter extension citext drop table t
+B: insert into t values (2)
+select * from t

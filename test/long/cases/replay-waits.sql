@@ -32,3 +32,53 @@ begin; create view v as select m::text from t
 B: create cast (mood as text) with function label(mood)
 commit
 B: select * from v
+
+-- case: partition-created-before-lock-is-granted
+create table t (id int) partition by list (id); create table t1 partition of t for values in (1)
+begin; create table t2 partition of t for values in (2)
+B: begin; lock table t
+commit
+B: select count(*) from t1
+begin; lock table t2 in row exclusive mode nowait
+rollback
+B: commit
+
+-- case: lock-stays-on-swapped-table
+create table t (id int); create table fresh (id int)
+begin; alter table t rename to former; alter table fresh rename to t
+B: begin; lock table t
+commit
+B: select count(*) from t
+begin; lock table former nowait
+rollback
+B: commit
+
+-- case: lock-timeout-for-a-name
+create function f() returns int language sql as 'select 1'
+begin; create or replace function f() returns int language sql as 'select 2'
+B: begin; set local lock_timeout = '100ms'
+B: create or replace function f() returns int language sql as 'select 3'
+rollback
+B: commit
+select f()
+
+-- case: privilege-revoked-before-lock-is-granted
+create role clerk; grant clerk to current_user; create table t (id int); grant update on t to clerk
+begin; lock table t; revoke update on t from clerk
+B: set role clerk; begin; lock table t
+commit
+B: rollback
+
+-- case: queue-takes-one-job
+create table job (id int primary key); insert into job select generate_series(1, 40)
+K: alter table job set (distribute_by = id, partitions = 4)
+K: set kluster.small_table_rows = 0
+select count(*) from (select id from job where pg_try_advisory_lock(id) limit 1) one
+B: select count(*) from generate_series(1, 40) g where not pg_try_advisory_xact_lock(g)
+
+-- case: trigger-of-tcn
+create extension tcn; create table t (id int primary key, n int); create trigger told after insert or update or delete on t for each row execute function triggered_change_notification()
+B: listen tcn
+insert into t values (1, 1); update t set n = 2
+K: alter table t set (distribute_by = id, partitions = 2)
+B: delete from t returning *

@@ -18,8 +18,20 @@
 #include "cluster/calls/replaced_calls.h"
 
 /* How their names in C begin. */
-static const char *const beginnings[] = {"be_lo",	"pg_advisory_", "pg_try_advisory_", "pg_notify",
-										 "nextval", "currval",		"lastval",			"setval"};
+static const char *const beginnings[] = {"be_lo",
+										 "pg_advisory_",
+										 "pg_try_advisory_",
+										 "pg_notify",
+										 "nextval",
+										 "currval",
+										 "lastval",
+										 "setval",
+										 "pg_sequence_last_value",
+										 "pg_export_snapshot",
+										 "pg_relation_size",
+										 "pg_table_size",
+										 "pg_indexes_size",
+										 "pg_total_relation_size"};
 
 /* By their places in the table. */
 static PGFunction *originals = NULL;
@@ -46,6 +58,7 @@ redirected(PG_FUNCTION_ARGS)
 	Oid namesake = kluster_namesake(original, "kluster");
 	LOCAL_FCINFO(call, 3);
 	FmgrInfo replacement;
+	Datum result;
 
 	if (!OidIsValid(namesake))
 		return originals[fmgr_builtin_oid_index[original]](fcinfo);
@@ -53,7 +66,9 @@ redirected(PG_FUNCTION_ARGS)
 	fmgr_info(namesake, &replacement);
 	memcpy(call, fcinfo, SizeForFunctionCallInfo(PG_NARGS()));
 	call->flinfo = &replacement;
-	return FunctionCallInvoke(call);
+	result = FunctionCallInvoke(call);
+	fcinfo->isnull = call->isnull;
+	return result;
 }
 
 static void

@@ -23,6 +23,9 @@
 /* In ms; until then the wait is for the round trip, and not for a lock. Neither lock_timeout nor the statistics count it. */
 #define ROUND_TRIP 100
 
+/* In ms; the same for the lock of a name. It keeps no query waiting, so a slow answer need not end the statement. */
+#define WAIT_FOR_NAME 1000
+
 uint32
 kluster_first_node(void)
 {
@@ -141,8 +144,9 @@ kluster_await_answers(const KlusterLocker *locker, uint32 only, TimestampTz sinc
 	/* Like every wait for a lock, it ends with a cancel, a time-out or a deadlock. */
 	while (!kluster_is_alone() && !has_answers(&waiting))
 	{
-		if (LockTimeout > 0 && relation != NULL &&
-			TimestampDifferenceExceeds(since, GetCurrentTimestamp(), Max(LockTimeout, ROUND_TRIP)))
+		if (LockTimeout > 0 &&
+			TimestampDifferenceExceeds(since, GetCurrentTimestamp(),
+									   Max(LockTimeout, relation != NULL ? ROUND_TRIP : WAIT_FOR_NAME)))
 			ereport(ERROR,
 					(errcode(ERRCODE_LOCK_NOT_AVAILABLE), errmsg("canceling statement due to lock timeout")));
 		MemoryContextReset(round);

@@ -4,10 +4,13 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "catalog/pg_database.h"
 #include "commands/async.h"
 #include "commands/dbcommands.h"
 #include "common/hashfn.h"
 #include "miscadmin.h"
+#include "storage/lmgr.h"
+#include "storage/proc.h"
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
@@ -43,6 +46,7 @@ static struct
 	List *messages; /* of Message, in their order */
 	HTAB *distinct; /* the same as a set */
 	bool changes_listening;
+	bool begins_listening;
 	bool stops_listening;
 	uint64 position; /* 0: none */
 	bool is_marked;	 /* step 2 was tried */
@@ -125,6 +129,7 @@ kluster_note_listening(bool begins, bool stops)
 	if (begins)
 		kluster_show_listener(true);
 	sending.changes_listening = true;
+	sending.begins_listening |= begins;
 	sending.stops_listening = stops;
 }
 
@@ -180,7 +185,12 @@ kluster_announce_notifications(void)
 {
 	/* What other compute nodes have committed before must not reach a new listener, and must reach one that stops. */
 	if (sending.changes_listening && kluster_is_listener() && !kluster_needs_no_lease())
+	{
+		/* A compute node that joins begins with the notifications after that. */
+		if (sending.begins_listening)
+			(void) kluster_await_lease();
 		kluster_await_delivery(PATIENCE_MILLISECONDS);
+	}
 	if (sending.messages == NIL || kluster_needs_no_lease())
 		return;
 	kluster_insist(attempt_announcement,
@@ -202,6 +212,22 @@ give_to_postgres(void)
 	}
 }
 
+/* The shards have committed. So the wait for the lock of PostgreSQL's queue must not end with a cancel or a time-out. */
+static void
+queue_locally(void)
+{
+	int timeout = LockTimeout;
+
+	if (sending.messages == NIL)
+		return;
+	HOLD_INTERRUPTS();
+	give_to_postgres();
+	LockTimeout = 0;
+	LockSharedObject(DatabaseRelationId, InvalidOid, 0, AccessExclusiveLock);
+	LockTimeout = timeout;
+	RESUME_INTERRUPTS();
+}
+
 static void
 mark_as_committed(void)
 {
@@ -220,14 +246,14 @@ kluster_send_notifications(bool has_ddl)
 {
 	if (sending.position == 0)
 	{
-		give_to_postgres();
+		queue_locally();
 		return;
 	}
 	if (!has_ddl)
 		mark_as_committed();
 	sending.has_turn = kluster_has_listeners() && kluster_await_turn(sending.position, PATIENCE_MILLISECONDS);
 	if (sending.has_turn)
-		give_to_postgres();
+		queue_locally();
 }
 
 void

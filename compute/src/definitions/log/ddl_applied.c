@@ -10,6 +10,7 @@
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
+#include "pgstat.h"
 #include "storage/lmgr.h"
 #include "tcop/tcopprot.h"
 #include "tcop/utility.h"
@@ -30,6 +31,7 @@
 #include "cluster/locks/lock.h"
 #include "definitions/log/ddl_shared.h"
 #include "definitions/log/ddl_snapshot.h"
+#include "definitions/replay/domain_checks.h"
 #include "definitions/replay/folded_calls.h"
 #include "definitions/replay/known_names.h"
 #include "definitions/roles/lent_rights.h"
@@ -44,6 +46,7 @@
 
 static const KlusterLoggedEntry *applying = NULL;
 static bool is_only_restart = false;
+static bool is_lenient = false;
 
 uint64
 kluster_replay_token(void)
@@ -263,11 +266,13 @@ static void
 execute_as_decided(const char *source, const char *clock)
 {
 	List *hidden = kluster_hide_unseen(kluster_entry_note(KLUSTER_UNSEEN_NOTE));
+	List *suspended = is_lenient ? kluster_suspend_domain_checks() : NIL;
 
 	if (clock != NULL)
 		set_clock(strtoll(clock, NULL, 10));
-	kluster_tolerate_failing_calls(true);
+	kluster_tolerate_failing_calls(true, is_lenient);
 	kluster_with_lent_rights(execute_source, source);
+	kluster_resume_domain_checks(suspended);
 	kluster_show_unseen(hidden);
 }
 
@@ -322,12 +327,14 @@ static void
 end_entry(void)
 {
 	applying = NULL;
-	kluster_tolerate_failing_calls(false);
+	kluster_tolerate_failing_calls(false, false);
 }
 
 static void
 apply_as_current(const KlusterLoggedEntry *entry)
 {
+	int settings = NewGUCNestLevel();
+
 	applying = entry;
 	PG_TRY();
 	{
@@ -340,22 +347,40 @@ apply_as_current(const KlusterLoggedEntry *entry)
 	}
 	PG_END_TRY();
 	end_entry();
+	AtEOXact_GUC(false, settings);
 }
 
 void
-kluster_apply(const KlusterLoggedEntry *entry, bool is_continued)
+kluster_apply(const List *entries, bool is_continued, bool is_last_resort)
 {
-	const char *scope = entry->is_of_snapshot ? "loaded" : "database";
+	const KlusterLoggedEntry *last = llast(entries);
+	const char *scope = last->is_of_snapshot ? "loaded" : "database";
+	uint64 applied;
+	const ListCell *cell;
 
 	KLUSTER_ASSERT(applying == NULL && !IsTransactionState());
+	is_lenient = is_last_resort;
 	SetCurrentStatementStartTimestamp();
 	StartTransactionCommand();
+	/* An attempt that has failed leaves its role. */
+	SetSessionAuthorization(BOOTSTRAP_SUPERUSERID, true);
 	kluster_lock_applying();
-	if (with_progress(scope, 0, false) < entry->id)
+	applied = with_progress(scope, 0, false);
+	foreach(cell, entries)
 	{
+		const KlusterLoggedEntry *entry = lfirst(cell);
+
+		if (entry->id <= applied)
+			continue;
+		pgstat_report_activity(STATE_RUNNING, entry->source);
+		debug_query_string = entry->source;
 		apply_as_current(entry);
 		KLUSTER_ASSERT(GetUserId() == BOOTSTRAP_SUPERUSERID && !IsSubTransaction());
-		(void) with_progress(scope, entry->id, true);
+		CommandCounterIncrement();
+	}
+	if (applied < last->id)
+	{
+		(void) with_progress(scope, last->id, true);
 		kluster_note_definitions();
 	}
 	if (is_continued)

@@ -48,7 +48,10 @@ extern bool kluster_replaying(void);
 /* The entry only restarts a sequence, as setval() does. It runs without the role of its author, so it must fire no event trigger. */
 extern bool kluster_replays_restart(void);
 
-/* Applies an entry in its own transaction. `is_continued`: the next entry was made by the same one. */
-extern void kluster_apply(const KlusterLoggedEntry *entry, bool is_continued);
+/*
+ * Applies entries (KlusterLoggedEntry) in one transaction. `is_continued`: the next entry was made by the same one as these.
+ * `is_last_resort`: they have failed before; see replay/domain_checks.h and replay/folded_calls.h.
+ */
+extern void kluster_apply(const List *entries, bool is_continued, bool is_last_resort);
 
 #endif

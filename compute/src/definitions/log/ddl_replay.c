@@ -1,5 +1,5 @@
 /*
- * ddl_replay.c: background processes that apply the definitions log.
+ * ddl_replay.c: the background process that follows the definitions log.
  *
  * The launcher runs as long as the server and is connected to database postgres. It reads the log. For each
  * series of entries of one database it starts an applier, which is connected to this database and ends after
@@ -35,6 +35,7 @@
 #include "utils/timestamp.h"
 
 #include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_applier.h"
 #include "definitions/log/ddl_failure.h"
 #include "definitions/log/ddl_leftover.h"
 #include "definitions/log/ddl_obstacle.h"
@@ -50,9 +51,6 @@
 #include "base/update.h"
 #include "base/worker.h"
 
-/* Maximum number of entries per read. */
-#define BATCH 500
-
 /* In ms, between reports to the metadata server when there is nothing new. */
 #define REPORT_MILLISECONDS 1000
 
@@ -66,59 +64,8 @@
 #define PAUSE_DIVISOR 10
 
 extern PGDLLEXPORT void kluster_ddl_launcher_main(Datum argument);
-extern PGDLLEXPORT void kluster_ddl_applier_main(Datum argument);
-
-/* Arguments of an applier; must fit into bgw_extra. */
-typedef struct Order
-{
-	char database[NAMEDATALEN];
-	uint64 after;
-	uint64 up_to;
-	int holder;		 /* its process id; 0: none */
-	uint64 snapshot; /* to which the entries belong; 0: the log */
-} Order;
 
 void (*kluster_after_log_round)(void) = NULL;
-
-/* The entry that the applier works on, until it is applied or its failure is recorded. */
-static const KlusterLoggedEntry *unfinished = NULL;
-
-/* A failure in a snapshot is shown under the entry of the log at which it was taken. */
-static uint64 loaded_snapshot = 0;
-
-static void
-note_failure(const char *error, bool is_lasting)
-{
-	kluster_ddl_note_failure(unfinished->is_of_snapshot ? loaded_snapshot : unfinished->id,
-							 unfinished->database, unfinished->source, error, is_lasting);
-	unfinished = NULL;
-}
-
-/* Nobody can catch a fatal error. */
-static void
-note_early_end(int code, Datum argument)
-{
-	if (unfinished != NULL)
-		note_failure("the process that applies it has ended; see the log of the server", true);
-}
-
-/* Records why an entry cannot be applied, and ends the process. */
-static void
-give_up(MemoryContext context)
-{
-	ErrorData *failure;
-
-	MemoryContextSwitchTo(context);
-	failure = CopyErrorData();
-	note_failure(failure->message, !kluster_is_passing_error(failure->sqlerrcode));
-	kluster_end_sessions_in_way(failure);
-	EmitErrorReport();
-	kluster_dismiss_error(0);
-	AbortOutOfAnyTransaction();
-	if (kluster_ddl_failure().lasting == 2)
-		kluster_end_temporary_users();
-	proc_exit(1);
-}
 
 bool
 kluster_needs_no_replay(Node *statement)
@@ -128,99 +75,6 @@ kluster_needs_no_replay(Node *statement)
 	if (IsA(statement, CreatedbStmt))
 		return OidIsValid(get_database_oid(castNode(CreatedbStmt, statement)->dbname, true));
 	return false;
-}
-
-/* If the holder has ended, so have its locks. */
-static void
-join_holder(int pid)
-{
-	PGPROC *holder = BackendPidGetProc(pid);
-
-	if (holder != NULL)
-		(void) BecomeLockGroupMember(holder, pid);
-}
-
-/* Does the transaction of the entry have another one after it? */
-static bool
-is_continued(List *entries, ListCell *cell)
-{
-	ListCell *next = lnext(entries, cell);
-
-	return next != NULL &&
-		   ((KlusterLoggedEntry *) lfirst(next))->token == ((KlusterLoggedEntry *) lfirst(cell))->token;
-}
-
-void
-kluster_ddl_applier_main(Datum argument)
-{
-	Order order;
-	MemoryContext context;
-	List *entries;
-	ListCell *cell;
-
-	memcpy(&order, MyBgworkerEntry->bgw_extra, sizeof(order));
-	pqsignal(SIGTERM, die);
-	BackgroundWorkerUnblockSignals();
-	kluster_connect_worker(order.database);
-	join_holder(order.holder);
-	kluster_ddl_register_applier();
-	/* Writers wait for this process. An entry that a crash loses is applied again. */
-	SetConfigOption("synchronous_commit", "off", PGC_SUSET, PGC_S_OVERRIDE);
-	context = AllocSetContextCreate(TopMemoryContext, "kluster applier", ALLOCSET_DEFAULT_SIZES);
-	MemoryContextSwitchTo(context);
-	StartTransactionCommand();
-	if (!OidIsValid(get_extension_oid("kluster", true)))
-	{
-		kluster_ddl_note_failure(order.after + 1, order.database, "", "the database has no extension kluster",
-								 true);
-		ereport(ERROR, (errmsg("database \"%s\" has no extension kluster", order.database)));
-	}
-	MemoryContextSwitchTo(context);
-	loaded_snapshot = order.snapshot;
-	entries = order.snapshot != 0 ? kluster_snapshot_entries(order.snapshot, order.up_to)
-								  : kluster_store_entries(order.after, order.up_to, order.database, BATCH);
-	on_shmem_exit(note_early_end, 0);
-	CommitTransactionCommand();
-	foreach(cell, entries)
-	{
-		const KlusterLoggedEntry *entry = lfirst(cell);
-
-		if (entry->id <= order.after)
-			continue;
-		unfinished = entry;
-		pgstat_report_activity(STATE_RUNNING, entry->source);
-		debug_query_string = entry->source;
-		PG_TRY();
-		{
-			kluster_apply(entry, !entry->is_of_snapshot && is_continued(entries, cell));
-		}
-		PG_CATCH();
-		{
-			give_up(context);
-		}
-		PG_END_TRY();
-		unfinished = NULL;
-		if (entry->is_of_snapshot)
-			kluster_ddl_note_loaded(entry->id);
-		else
-			kluster_ddl_set_applied(entry->id);
-	}
-	proc_exit(0);
-}
-
-/* Applies a series of entries of one database; false on failure. */
-static bool
-run_applier(const Order *order)
-{
-	KlusterErrand errand = {.function = "kluster_ddl_applier_main",
-							.what = "applier",
-							.database = order->database,
-							.order = order,
-							.length = sizeof(*order)};
-
-	return kluster_run_worker(&errand) &&
-		   (order->snapshot != 0 ? kluster_ddl_progress().loaded : kluster_ddl_progress().applied) >=
-			   order->up_to;
 }
 
 static bool
@@ -250,6 +104,20 @@ holder_of(const KlusterLoggedEntry *entry)
 	return kluster_find_holder(entry->token, &holder) ? holder.pid : 0;
 }
 
+/* The last transaction of a full batch may have more entries. It comes with the next batch. */
+static List *
+whole_transactions(List *entries)
+{
+	int count = list_length(entries);
+
+	if (count < KLUSTER_ENTRY_BATCH)
+		return entries;
+	while (count > 0 && ((KlusterLoggedEntry *) list_nth(entries, count - 1))->token ==
+							((KlusterLoggedEntry *) llast(entries))->token)
+		count--;
+	return count == 0 ? entries : list_truncate(entries, count);
+}
+
 /* Applies the entries of the list; false if one failed. */
 static bool
 apply_entries(List *entries)
@@ -259,7 +127,7 @@ apply_entries(List *entries)
 	while (i < list_length(entries))
 	{
 		const KlusterLoggedEntry *first = list_nth(entries, i);
-		Order order = {.after = first->id - 1, .holder = holder_of(first)};
+		KlusterApplierOrder order = {.after = first->id - 1, .holder = holder_of(first)};
 
 		strlcpy(order.database, first->database, NAMEDATALEN);
 		for (; i < list_length(entries); i++)
@@ -281,7 +149,7 @@ apply_entries(List *entries)
 		/* If the database does not exist, this node itself has dropped it after these entries. */
 		if (!database_exists(order.database))
 			kluster_ddl_note_applied(order.up_to);
-		else if (kluster_ddl_has_to_pause(order.after) || !run_applier(&order))
+		else if (kluster_ddl_has_to_pause(order.after) || !kluster_run_applier(&order))
 			return false;
 	}
 	return true;
@@ -319,10 +187,12 @@ load_snapshot(uint64 applied)
 	foreach(cell, parts)
 	{
 		const KlusterSnapshotPart *part = lfirst(cell);
-		Order order = {.after = kluster_ddl_progress().loaded, .up_to = part->last, .snapshot = snapshot};
+		KlusterApplierOrder order = {.after = kluster_ddl_progress().loaded,
+									 .up_to = part->last,
+									 .snapshot = snapshot};
 
 		strlcpy(order.database, part->database, NAMEDATALEN);
-		if (order.after < order.up_to && !run_applier(&order))
+		if (order.after < order.up_to && !kluster_run_applier(&order))
 			return false;
 	}
 	store_position(snapshot);
@@ -372,10 +242,10 @@ look_at_log(void)
 
 		StartTransactionCommand();
 		MemoryContextSwitchTo(context);
-		entries = kluster_store_entries(applied, newest, NULL, BATCH);
+		entries = kluster_store_entries(applied, newest, NULL, KLUSTER_ENTRY_BATCH);
 		CommitTransactionCommand();
 		MemoryContextSwitchTo(context);
-		good = apply_entries(entries);
+		good = apply_entries(whole_transactions(entries));
 	}
 	if (kluster_ddl_has_given_up() && kluster_ddl_progress().following)
 		kluster_keep_clients_out();

@@ -97,6 +97,15 @@ kluster_entry_note(const char *name)
 	return NULL;
 }
 
+bool
+kluster_has_note(const char *source, const char *name)
+{
+	const char *end = strncmp(source, OPENING, strlen(OPENING)) == 0 ? strstr(source, CLOSING) : NULL;
+	const char *note = strstr(source, psprintf("%s%c", name, OPTIONAL));
+
+	return end != NULL && note != NULL && note < end;
+}
+
 static const Setting *
 setting_named(const char *name)
 {

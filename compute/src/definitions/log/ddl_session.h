@@ -31,4 +31,7 @@ extern char *kluster_with_note(const char *settings, const char *name, const cha
 /* A note of the entry that is being applied; NULL: it has none with this name. */
 extern const char *kluster_entry_note(const char *name);
 
+/* For the text of any entry. */
+extern bool kluster_has_note(const char *source, const char *name);
+
 #endif

@@ -8,6 +8,7 @@
 #include "catalog/namespace.h"
 #include "catalog/objectaddress.h"
 #include "catalog/pg_depend.h"
+#include "catalog/pg_type.h"
 #include "commands/defrem.h"
 #include "parser/analyze.h"
 #include "parser/parse_type.h"
@@ -47,8 +48,9 @@ is_temporary_oid(Oid relid)
 bool
 kluster_is_temporary_relation(const RangeVar *name)
 {
-	return name != NULL && (name->relpersistence == RELPERSISTENCE_TEMP ||
-							is_temporary_oid(RangeVarGetRelid(name, NoLock, true)));
+	return name != NULL &&
+		   (name->relpersistence == RELPERSISTENCE_TEMP || is_temporary_schema(name->schemaname) ||
+			is_temporary_oid(RangeVarGetRelid(name, NoLock, true)));
 }
 
 /* Does this name create a temporary object? */
@@ -82,11 +84,11 @@ is_qualified_as_temporary(List *name)
 static bool
 is_temporary_type(List *name)
 {
-	return list_length(name) > 1
-			   ? is_qualified_as_temporary(name)
-			   : OidIsValid(own_schema()) &&
-					 SearchSysCacheExists2(TYPENAMENSP, CStringGetDatum(strVal(linitial(name))),
-										   ObjectIdGetDatum(own_schema()));
+	if (list_length(name) > 1)
+		return is_qualified_as_temporary(name);
+	return OidIsValid(own_schema()) &&
+		   GetSysCacheOid1(TYPEOID, Anum_pg_type_typnamespace,
+						   ObjectIdGetDatum(TypenameGetTypid(strVal(linitial(name))))) == own_schema();
 }
 
 static bool
@@ -159,15 +161,26 @@ is_temporary_object(ObjectType type, Node *object)
 }
 
 static bool
+is_missing_relation(ObjectType type, Node *object)
+{
+	return (type == OBJECT_TABLE || type == OBJECT_VIEW || type == OBJECT_INDEX || type == OBJECT_SEQUENCE) &&
+		   IsA(object, List) &&
+		   !OidIsValid(RangeVarGetRelid(makeRangeVarFromNameList(castNode(List, object)), NoLock, true));
+}
+
+static bool
 are_temporary_objects(ObjectType type, List *objects, const char *verb)
 {
 	int temporary = 0;
+	bool has_others = false;
 	ListCell *cell;
 
 	foreach(cell, objects)
 		if (is_temporary_object(type, lfirst(cell)))
 			temporary++;
-	if (temporary > 0 && temporary < list_length(objects))
+		else
+			has_others |= !is_missing_relation(type, lfirst(cell));
+	if (temporary > 0 && has_others)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("cannot %s temporary objects and others in one statement", verb)));
 	return temporary > 0;

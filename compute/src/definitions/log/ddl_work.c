@@ -522,6 +522,16 @@ kluster_work_find_unseen(int entries)
 	}
 }
 
+void
+kluster_work_settle_names(void)
+{
+	ListCell *cell;
+
+	kluster_work_find_unseen(list_length(work.entries));
+	foreach(cell, work.entries)
+		((Entry *) lfirst(cell))->entry.names.words = NIL;
+}
+
 /* Appends the definitions to the log, in a MySQL transaction that stays open. */
 static void
 append_to_log(void)

@@ -140,6 +140,9 @@ typedef struct KlusterLogEntry
 /* Notes for so many of the last entries of this transaction what they have not seen (replay/known_names.h). */
 extern void kluster_work_find_unseen(int entries);
 
+/* The same for the last time: before the rename of a schema, which keeps all other DDL out and gives the names another meaning. */
+extern void kluster_work_settle_names(void);
+
 /* Adds an entry to the log when the transaction commits. */
 extern void kluster_work_log(const KlusterLogEntry *entry);
 

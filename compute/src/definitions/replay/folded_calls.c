@@ -5,8 +5,10 @@
 
 #include "access/xact.h"
 #include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
 #include "commands/extension.h"
 #include "miscadmin.h"
+#include "parser/parse_coerce.h"
 #include "utils/lsyscache.h"
 #include "utils/resowner.h"
 
@@ -15,6 +17,7 @@
 #include "definitions/roles/lent_rights.h"
 
 static bool is_tolerant = false;
+static bool avoids_nulls = false;
 
 /* The function for which an expression is being prepared. */
 static Oid coming = InvalidOid;
@@ -23,8 +26,9 @@ static Oid coming = InvalidOid;
 static PGFunction handler = NULL;
 
 void
-kluster_tolerate_failing_calls(bool tolerates)
+kluster_tolerate_failing_calls(bool tolerates, bool is_last_resort)
 {
+	avoids_nulls = is_last_resort;
 	is_tolerant = tolerates;
 }
 
@@ -52,6 +56,22 @@ kluster_is_guarded(Oid function)
 	return is_called && needs_guard(function);
 }
 
+/* With NULL, a whole partition key would become a constant, which PostgreSQL refuses. */
+static Datum
+any_result(FunctionCallInfo fcinfo)
+{
+	Oid type = getBaseType(get_func_rettype(fcinfo->flinfo->fn_oid));
+	char category = TypeCategory(type);
+	Oid input;
+	Oid parameter;
+
+	if (!avoids_nulls || (category != TYPCATEGORY_NUMERIC && category != TYPCATEGORY_STRING))
+		PG_RETURN_NULL();
+	getTypeInputInfo(type, &input, &parameter);
+	fcinfo->isnull = false;
+	return OidInputFunctionCall(input, "1", parameter, -1);
+}
+
 static Datum
 call_guarded(PG_FUNCTION_ARGS)
 {
@@ -59,6 +79,7 @@ call_guarded(PG_FUNCTION_ARGS)
 	ResourceOwner owner = CurrentResourceOwner;
 	uint32 held = InterruptHoldoffCount;
 	volatile Datum result = 0;
+	volatile bool has_failed = false;
 
 	fcinfo->flinfo->fn_addr = handler;
 	/* Only the check of a domain calls it, and may find other rows by now. */
@@ -77,12 +98,12 @@ call_guarded(PG_FUNCTION_ARGS)
 		kluster_dismiss_error(held);
 		RollbackAndReleaseCurrentSubTransaction();
 		fcinfo->flinfo->fn_extra = NULL;
-		fcinfo->isnull = true;
+		has_failed = true;
 	}
 	PG_END_TRY();
 	MemoryContextSwitchTo(context);
 	CurrentResourceOwner = owner;
-	return result;
+	return has_failed ? any_result(fcinfo) : result;
 }
 
 void

@@ -3,7 +3,7 @@
  *
  * While PostgreSQL checks a definition, it computes the calls with constant arguments, and the checks of domains for constants.
  * It stores none of the results. A function may depend on its session or on rows, and so fail when the entry is applied.
- * Then its result is NULL.
+ * Then its result is NULL, or as a last resort any value.
  */
 #ifndef KLUSTER_FOLDED_CALLS_H
 #define KLUSTER_FOLDED_CALLS_H
@@ -13,7 +13,7 @@
 #include "fmgr.h"
 
 /* For the time in which an entry is applied. */
-extern void kluster_tolerate_failing_calls(bool tolerates);
+extern void kluster_tolerate_failing_calls(bool tolerates, bool is_last_resort);
 
 /* For PostgreSQL's hooks around functions. */
 extern void kluster_note_coming_call(Oid function);

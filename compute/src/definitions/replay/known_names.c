@@ -18,6 +18,7 @@
 #include "catalog/pg_ts_config.h"
 #include "catalog/pg_ts_dict.h"
 #include "catalog/pg_type.h"
+#include "common/hashfn.h"
 #include "miscadmin.h"
 #include "parser/scanner.h"
 #include "storage/lmgr.h"
@@ -30,6 +31,7 @@
 
 #include "base/assertion.h"
 #include "base/compat.h"
+#include "definitions/replay/generated_names.h"
 #include "definitions/replay/known_names.h"
 
 /* parser/scanner.h promises these numbers. */
@@ -62,6 +64,15 @@ typedef struct Named
 	Oid schema;
 	bool is_own; /* this transaction has created or changed it */
 } Named;
+
+/* An object that gets another name or schema counts as a new one. */
+static Oid
+hash_of(const Named *named)
+{
+	return hash_combine(hash_combine(hash_bytes_uint32(named->address.objectId),
+									 hash_bytes_uint32(named->schema)),
+						hash_bytes((const unsigned char *) named->name, (int) strlen(named->name)));
+}
 
 static List *
 named_in(Relation catalog, Oid index, const char *name)
@@ -200,7 +211,7 @@ kluster_read_names(const char *source)
 		if (!isTempNamespace(lfirst_oid(cell)))
 			names.schemas = lappend_oid(names.schemas, lfirst_oid(cell));
 	foreach(cell, reachable_objects(&names))
-		names.known = lappend_oid(names.known, ((Named *) lfirst(cell))->address.objectId);
+		names.known = lappend_oid(names.known, hash_of(lfirst(cell)));
 	return names;
 }
 
@@ -244,31 +255,6 @@ is_locked(const Named *named)
 	return false;
 }
 
-/* PostgreSQL chooses t_a_idx2 because t_a_idx and t_a_idx1 exist. They must stay until the entry is in the log. */
-static void
-lock_predecessors(const char *name, Oid schema)
-{
-	static const char *const labels[] = {"_idx", "_key", "_pkey", "_fkey", "_excl", "_check", "_seq"};
-	const char *label = strrchr(name, '_');
-	size_t length = label == NULL ? 0 : strcspn(label, "0123456789");
-	List *words = NIL;
-	ListCell *cell;
-
-	for (size_t i = 0; i < lengthof(labels); i++)
-		if (strlen(labels[i]) == length && strncmp(label, labels[i], length) == 0)
-			for (int number = 0; number < Min(atoi(label + length), INDEX_MAX_KEYS); number++)
-				words =
-					lappend(words,
-							makeString(psprintf("%s%.0d", pnstrdup(name, label + length - name), number)));
-	foreach(cell, words == NIL ? NIL : objects_named(words))
-	{
-		LOCKTAG tag = tag_of(lfirst(cell));
-
-		if (((Named *) lfirst(cell))->schema == schema)
-			(void) LockAcquire(&tag, AccessShareLock, false, false);
-	}
-}
-
 static void
 add_generated_name(KlusterNames *names, const ObjectAddress *object)
 {
@@ -282,8 +268,8 @@ add_generated_name(KlusterNames *names, const ObjectAddress *object)
 	names->words = lappend(names->words, makeString(name));
 	foreach(cell, objects_named(list_make1(makeString(name))))
 		if (((Named *) lfirst(cell))->schema == get_object_namespace(object))
-			names->known = lappend_oid(names->known, ((Named *) lfirst(cell))->address.objectId);
-	lock_predecessors(name, get_object_namespace(object));
+			names->known = lappend_oid(names->known, hash_of(lfirst(cell)));
+	kluster_keep_predecessors(name, get_object_namespace(object));
 }
 
 void
@@ -294,7 +280,7 @@ kluster_complete_names(KlusterNames *names, const List *defined)
 	/* After a wait for a lock, PostgreSQL looks the name up again. */
 	foreach(cell, reachable_objects(names))
 		if (is_locked(lfirst(cell)))
-			names->known = list_append_unique_oid(names->known, ((Named *) lfirst(cell))->address.objectId);
+			names->known = list_append_unique_oid(names->known, hash_of(lfirst(cell)));
 	foreach(cell, defined)
 		add_generated_name(names, lfirst(cell));
 }
@@ -327,7 +313,7 @@ kluster_unseen_objects(const KlusterNames *names, char *note)
 	{
 		const Named *named = lfirst(cell);
 
-		if (!named->is_own && !list_member_oid(names->known, named->address.objectId) &&
+		if (!named->is_own && !list_member_oid(names->known, hash_of(named)) &&
 			(note == NULL || strstr(note, note_for(named)) == NULL))
 			note = note == NULL ? note_for(named) : psprintf("%s,%s", note, note_for(named));
 	}

@@ -19,7 +19,7 @@ typedef struct KlusterNames
 {
 	List *words;   /* of String: all in the statement that may be a name */
 	List *schemas; /* the search path */
-	List *known;   /* OIDs of the objects with these names */
+	List *known;   /* hashes of the objects with these names */
 } KlusterNames;
 
 /* Scans a statement a second time, without repeating the notices about long names. */

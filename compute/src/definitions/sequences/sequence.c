@@ -169,6 +169,34 @@ expects_blocks(Oid relid)
 		   (kluster_sequence_block > 1 || kluster_store_has_nodes_before(9));
 }
 
+/* SET LOGGED and SET UNLOGGED give it a new file, so a rollback undoes setval(). */
+static bool
+is_rewritten(Oid relid)
+{
+	Relation relation = relation_open(relid, NoLock);
+	bool is = kluster_has_new_file(relation) && relation->rd_createSubid == InvalidSubTransactionId &&
+			  CheckRelationLockedByMe(relation, AccessExclusiveLock, false);
+
+	relation_close(relation, NoLock);
+	return is;
+}
+
+/* A step forward from the block of this compute node would be a step back for a node with a later block. */
+static bool
+is_within_other_blocks(const KlusterSequence *sequence, int64 value)
+{
+	bool rises = sequence->increment > 0;
+	KlusterBlock block;
+	int64 position;
+	bool given;
+
+	if (sequence->cycles || !kluster_find_block(sequence, &block) || block.keeping != KLUSTER_KEEPS_BLOCK ||
+		(rises ? value < kluster_value_before(&block.unused) : value > kluster_value_before(&block.unused)))
+		return false;
+	kluster_read_position(sequence, &position, &given);
+	return position != block.unused.last && (rises ? value <= position : value >= position);
+}
+
 static void
 set_value(Oid relid, int64 value, bool called)
 {
@@ -186,11 +214,14 @@ set_value(Oid relid, int64 value, bool called)
 							   BoolGetDatum(called));
 	if (sequence == NULL)
 		return;
+	if (!has_own_position(relid) && !kluster_replaying() && is_rewritten(relid))
+		kluster_work_restart(relid, kluster_sequence_position);
 	if (!has_own_position(relid))
 	{
 		kluster_lock_sequence(relid);
+		has_blocks = is_within_other_blocks(sequence, value);
 		(void) kluster_close_block(relid, true);
-		has_blocks = kluster_store_position(sequence, value, called);
+		has_blocks = has_blocks || kluster_store_position(sequence, value, called);
 		kluster_unlock_sequence(relid);
 	}
 	kluster_note_set_value(sequence, value, called);

@@ -13,15 +13,20 @@
 #include "catalog/pg_attrdef.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_depend.h"
+#include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
 #include "commands/extension.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "storage/lmgr.h"
 #include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
+#include "utils/typcache.h"
 
 #include "base/compat.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_work.h"
 #include "definitions/statements/ddl_dependencies.h"
 
 /* Of ObjectAddress, in `context`; that is NULL outside of a statement. */
@@ -80,6 +85,8 @@ kluster_begin_dependencies(Node *statement)
 		lock_type((Node *) castNode(AlterEnumStmt, statement)->typeName);
 	else if (IsA(statement, GrantStmt))
 		lock_revoked(castNode(GrantStmt, statement));
+	else if (IsA(statement, RenameStmt) && castNode(RenameStmt, statement)->renameType == OBJECT_SCHEMA)
+		kluster_work_settle_names();
 	/* Not below the transaction, because CREATE INDEX CONCURRENTLY has several. */
 	kluster_forget_dependents();
 	context = AllocSetContextCreate(TopMemoryContext, "kluster dependents", ALLOCSET_SMALL_SIZES);
@@ -110,6 +117,13 @@ kluster_note_dependent(Oid class, Oid object, int column)
 	MemoryContextSwitchTo(caller);
 }
 
+/* An index or a generated column can be defined only as long as its functions are immutable. */
+static void
+lock_immutability(Oid function, LOCKMODE mode)
+{
+	LockDatabaseObject(ProcedureRelationId, function, 1, mode);
+}
+
 static void
 lock_referenced(Oid class, Oid object)
 {
@@ -136,6 +150,40 @@ lock_referenced(Oid class, Oid object)
 						errdetail("Another transaction has dropped or renamed %s.",
 								  before != NULL ? before : "an object"),
 						errhint("Run the transaction again.")));
+}
+
+/* The text of a constant depends on all types within its own. */
+static void
+lock_whole_type(Oid type)
+{
+	Oid inner = getBaseType(type) != type ? getBaseType(type)
+				: type_is_range(type)	  ? get_range_subtype(type)
+										  : get_element_type(type);
+	TupleDesc fields;
+
+	lock_referenced(TypeRelationId, type);
+	if (inner >= FirstNormalObjectId)
+		lock_whole_type(inner);
+	if (get_typtype(type) != TYPTYPE_COMPOSITE)
+		return;
+	lock_referenced(RelationRelationId, get_typ_typrelid(type));
+	fields = lookup_rowtype_tupdesc_copy(type, -1);
+	for (int i = 0; i < fields->natts; i++)
+		if (TupleDescAttr(fields, i)->atttypid >= FirstNormalObjectId)
+			lock_whole_type(TupleDescAttr(fields, i)->atttypid);
+}
+
+/* Beyond the existence of the object. The other compute nodes have the entries in order, and need none of it. */
+static void
+lock_qualities(Form_pg_depend dependency)
+{
+	if (kluster_replaying())
+		return;
+	if (dependency->refclassid == TypeRelationId)
+		lock_whole_type(dependency->refobjid);
+	else if (dependency->refclassid == ProcedureRelationId &&
+			 func_volatile(dependency->refobjid) == PROVOLATILE_IMMUTABLE)
+		lock_immutability(dependency->refobjid, AccessShareLock);
 }
 
 static void
@@ -167,18 +215,43 @@ lock_for(Relation catalog, const ObjectAddress *dependent, const char *source)
 						 errmsg("a definition cannot name an object by its OID %u", dependency->refobjid),
 						 errdetail("Each compute node has its own OIDs."), errhint("Write the name.")));
 			lock_referenced(dependency->refclassid, dependency->refobjid);
+			lock_qualities(dependency);
 		}
 	}
 	systable_endscan(scan);
 }
 
-/* The relation that has the name may be gone when the other compute nodes come to the entry. */
+/* The object that has the name may be gone when the other compute nodes come to the entry. */
 static bool
 was_skipped(const Node *statement)
 {
-	return dependents == NIL &&
-		   (IsA(statement, CreateStmt) || IsA(statement, IndexStmt) || IsA(statement, CreateSeqStmt) ||
-			IsA(statement, CreateStatsStmt) || IsA(statement, CreateForeignTableStmt));
+	if (dependents != NIL)
+		return false;
+	switch (nodeTag(statement))
+	{
+		case T_CreateStmt:
+		case T_CreateForeignTableStmt:
+		case T_IndexStmt:
+		case T_CreateSeqStmt:
+		case T_CreateStatsStmt:
+		case T_CreateExtensionStmt:
+		case T_CreateForeignServerStmt:
+		case T_CreateUserMappingStmt:
+			return true;
+		case T_CreateTableAsStmt:
+			return ((const CreateTableAsStmt *) statement)->objtype == OBJECT_MATVIEW;
+		case T_DefineStmt:
+			return ((const DefineStmt *) statement)->if_not_exists;
+		default:
+			return false;
+	}
+}
+
+static bool
+may_change_function(const Node *statement)
+{
+	return IsA(statement, AlterFunctionStmt) ||
+		   (IsA(statement, CreateFunctionStmt) && ((const CreateFunctionStmt *) statement)->replace);
 }
 
 void
@@ -190,7 +263,14 @@ kluster_lock_dependencies(const Node *statement, KlusterLogEntry *entry)
 	CommandCounterIncrement();
 	catalog = table_open(DependRelationId, AccessShareLock);
 	foreach(cell, dependents)
-		lock_for(catalog, lfirst(cell), entry->source);
+	{
+		const ObjectAddress *dependent = lfirst(cell);
+
+		lock_for(catalog, dependent, entry->source);
+		if (dependent->classId == ProcedureRelationId && may_change_function(statement) &&
+			func_volatile(dependent->objectId) != PROVOLATILE_IMMUTABLE)
+			lock_immutability(dependent->objectId, AccessExclusiveLock);
+	}
 	table_close(catalog, AccessShareLock);
 	if (was_skipped(statement))
 		entry->source = NULL;

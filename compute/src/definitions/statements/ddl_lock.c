@@ -73,22 +73,42 @@ lock_one(Oid relid, const Locking *locking)
 						errmsg("could not obtain lock on relation \"%s\"", get_rel_name(relid))));
 }
 
-/* `inherits`: also those that inherit from the table. */
 static void
-lock_table(Oid relid, bool inherits, const Locking *locking)
+lock_in_cluster(const List *tables, const Locking *locking)
 {
-	List *tables;
 	List *locks = NIL;
-	ListCell *cell;
+	const ListCell *cell;
 
-	check_allowed(relid, locking);
-	tables = inherits ? find_all_inheritors(relid, NoLock, NULL) : list_make1_oid(relid);
 	if (locking->mode >= ShareUpdateExclusiveLock && !kluster_local_ddl)
 		foreach(cell, tables)
 			locks = lappend(locks, kluster_relation_lock(lfirst_oid(cell), locking->mode));
 	(void) kluster_take_locks(locks, locking->nowait);
-	foreach(cell, tables)
-		lock_one(lfirst_oid(cell), locking);
+}
+
+/*
+ * `inherits`: also those that inherit from the table. `name`: NULL for a table of a view. After a wait, the table may have other
+ * children and privileges, or the name may belong to another one.
+ */
+static void
+lock_table(Oid relid, const RangeVar *name, bool inherits, const Locking *locking)
+{
+	List *locked = NIL;
+	ListCell *cell;
+
+	while (get_rel_name(relid) != NULL)
+	{
+		List *tables = inherits ? find_all_inheritors(relid, NoLock, NULL) : list_make1_oid(relid);
+
+		check_allowed(relid, locking);
+		if (equal(tables, locked))
+			return;
+		lock_in_cluster(tables, locking);
+		if (name != NULL && RangeVarGetRelid(name, NoLock, true) != relid)
+			return;
+		foreach(cell, tables)
+			lock_one(lfirst_oid(cell), locking);
+		locked = tables;
+	}
 }
 
 static void lock_view(Oid relid, const Locking *around);
@@ -111,9 +131,9 @@ lock_tables_in(Node *node, void *locking)
 		if (entry->relkind == RELKIND_VIEW)
 			lock_view(entry->relid, locking);
 		else if (entry->relkind == RELKIND_FOREIGN_TABLE && kluster_is_sharded(entry->relid))
-			lock_table(entry->relid, entry->inh, locking);
+			lock_table(entry->relid, NULL, entry->inh, locking);
 		else if (kluster_is_distributed(entry->relid))
-			lock_table(entry->relid, true, locking);
+			lock_table(entry->relid, NULL, true, locking);
 	}
 	return query_tree_walker(castNode(Query, node), lock_tables_in, locking, QTW_IGNORE_JOINALIASES);
 }
@@ -130,7 +150,8 @@ lock_view(Oid relid, const Locking *around)
 	/* First, because nobody else may keep others waiting for the tables below. */
 	check_allowed(relid, around);
 	locking.views = lappend_oid(list_copy(around->views), relid);
-	view = table_open(relid, AccessShareLock);
+	lock_one(relid, &(Locking){.mode = AccessShareLock, .nowait = around->nowait});
+	view = table_open(relid, NoLock);
 	locking.user = RelationHasSecurityInvoker(view) ? GetUserId() : view->rd_rel->relowner;
 	(void) lock_tables_in((Node *) get_view_query(view), &locking);
 	table_close(view, NoLock);
@@ -147,7 +168,7 @@ lock_by_name(const RangeVar *name, const Locking *locking)
 		if (!OidIsValid(relid) ||
 			!(kluster_is_sharded(relid) || get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE))
 			return false;
-		lock_table(relid, name->inh, locking);
+		lock_table(relid, name, name->inh, locking);
 	}
 	return OidIsValid(locked);
 }

@@ -3,7 +3,10 @@
  */
 #include "postgres.h"
 
+#include "access/sysattr.h"
 #include "access/tableam.h"
+#include "catalog/catalog.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_type.h"
 #include "common/string.h"
 #include "miscadmin.h"
@@ -19,7 +22,9 @@
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
+#include "definitions/log/ddl_store.h"
 #include "definitions/views/view_format.h"
+#include "types/value.h"
 
 #define PART_BYTES (256 * 1024)
 
@@ -93,6 +98,52 @@ put_mark(Writer *writer, char mark)
 	put(writer, &mark, 1);
 }
 
+/* Each compute node has its own OIDs. */
+static bool
+shows_table_oid(Relation view, AttrNumber column)
+{
+	const Query *query = linitial(view->rd_rules->rules[0]->actions);
+	const TargetEntry *target = list_nth(query->targetList, column - 1);
+
+	return target->resorigcol == TableOidAttributeNumber ||
+		   (target->resorigtbl == RelationRelationId && target->resorigcol == Anum_pg_class_oid);
+}
+
+/* One whose text gives the same value on the other compute nodes. */
+static Oid
+output_for(Relation view, Form_pg_attribute column)
+{
+	Oid function;
+	bool is_varlena;
+
+	getTypeOutputInfo(column->atttypid, &function, &is_varlena);
+	if (function == F_OIDOUT && shows_table_oid(view, column->attnum) && !kluster_store_has_nodes_before(9))
+		return F_REGCLASSOUT;
+	/* The name alone may fit several functions, and xml_out() drops the declaration. */
+	return function == F_REGPROCOUT ? F_REGPROCEDUREOUT : function == F_XML_OUT ? F_TEXTOUT : function;
+}
+
+static bool
+is_local_relation(Oid relid)
+{
+	Oid schema = get_rel_namespace(relid);
+
+	return !OidIsValid(schema) || isAnyTempNamespace(schema) ||
+		   (IsToastNamespace(schema) && relid >= FirstNormalObjectId);
+}
+
+static char *
+text_of(FmgrInfo *output, Datum value)
+{
+	if (output->fn_oid == F_TSQUERYOUT)
+		return kluster_query_tree_text(kluster_codec(TSQUERYOID, -1), value);
+	/* The others do not have it. They get a number that is far from their own OIDs. */
+	if (output->fn_oid == F_REGCLASSOUT && is_local_relation(DatumGetObjectId(value)))
+		return psprintf("%u", DatumGetObjectId(value) == InvalidOid ? InvalidOid
+																	: OID_MAX - DatumGetObjectId(value));
+	return OutputFunctionCall(output, value);
+}
+
 static void
 put_row(Writer *writer, TupleTableSlot *slot, FmgrInfo *outputs)
 {
@@ -100,7 +151,7 @@ put_row(Writer *writer, TupleTableSlot *slot, FmgrInfo *outputs)
 	put_mark(writer, ROW);
 	for (int i = 0; i < slot->tts_tupleDescriptor->natts; i++)
 	{
-		char *value = slot->tts_isnull[i] ? NULL : OutputFunctionCall(&outputs[i], slot->tts_values[i]);
+		char *value = slot->tts_isnull[i] ? NULL : text_of(&outputs[i], slot->tts_values[i]);
 
 		put_mark(writer, value == NULL ? NO_VALUE : VALUE);
 		if (value != NULL)
@@ -124,14 +175,7 @@ kluster_write_view_parts(Relation view, Tuplestorestate *parts)
 
 	initStringInfo(&writer.part);
 	for (int i = 0; i < columns->natts; i++)
-	{
-		Oid function;
-		bool is_varlena;
-
-		getTypeOutputInfo(TupleDescAttr(columns, i)->atttypid, &function, &is_varlena);
-		/* The name alone may fit several functions. */
-		fmgr_info(function == F_REGPROCOUT ? F_REGPROCEDUREOUT : function, &outputs[i]);
-	}
+		fmgr_info(output_for(view, TupleDescAttr(columns, i)), &outputs[i]);
 	while (table_scan_getnextslot(scan, ForwardScanDirection, slot))
 	{
 		MemoryContext caller = MemoryContextSwitchTo(scratch);
@@ -209,6 +253,8 @@ value_of(Input *input, char *text)
 {
 	if (input->function.fn_oid == F_REGPROCIN && pg_str_endswith(text, ")"))
 		return DirectFunctionCall1(regprocedurein, CStringGetDatum(text));
+	if (input->function.fn_oid == F_OIDIN)
+		return DirectFunctionCall1(regclassin, CStringGetDatum(text));
 	return InputFunctionCall(&input->function, text, input->parameter, -1);
 }
 

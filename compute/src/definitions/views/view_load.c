@@ -26,6 +26,9 @@ static int64 loaded_content = 0;
 /* InvalidOid when the query has been planned. */
 static Oid unplanned_view = InvalidOid;
 
+/* The queries of functions, as in the condition of an index, are planned under another one. */
+static const ErrorContextCallback *context_of_refresh = NULL;
+
 /* Not through the foreign table, because a compute node that catches up cannot use tables yet. */
 static char *
 parts_of(int64 content)
@@ -53,6 +56,7 @@ void
 kluster_load_view_next(Oid view, int64 content)
 {
 	loaded_content = content;
+	context_of_refresh = error_context_stack;
 	unplanned_view = content == 0 ? InvalidOid : view;
 }
 
@@ -63,7 +67,7 @@ kluster_loading_query(Query *query)
 	const RangeTblFunction *source;
 	Oid type;
 
-	if (!OidIsValid(unplanned_view))
+	if (!OidIsValid(unplanned_view) || error_context_stack != context_of_refresh)
 		return query;
 	type = get_rel_type_id(unplanned_view);
 	unplanned_view = InvalidOid;

@@ -7,6 +7,7 @@
 #include "catalog/dependency.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_inherits.h"
 #include "catalog/pg_largeobject.h"
 #include "catalog/pg_largeobject_metadata.h"
 #include "commands/extension.h"
@@ -17,6 +18,17 @@
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/write_gate/local_rows.h"
+
+static bool
+has_local_leaf(Oid relid)
+{
+	ListCell *cell;
+
+	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
+		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_RELATION)
+			return true;
+	return false;
+}
 
 static bool
 is_local(Oid relid)
@@ -31,7 +43,7 @@ is_local(Oid relid)
 	return OidIsValid(own_schema) && get_rel_namespace(relid) != own_schema &&
 		   (relid == LargeObjectRelationId || relid == LargeObjectMetadataRelationId ||
 			OidIsValid(getExtensionOfObject(RelationRelationId, relid))) &&
-		   kluster_can_follow();
+		   has_local_leaf(relid) && kluster_can_follow();
 }
 
 void
