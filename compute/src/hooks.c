@@ -31,7 +31,6 @@
 #include "base/caught.h"
 #include "base/compat.h"
 #include "base/ddl_settings.h"
-#include "base/index_rights.h"
 #include "base/wait_note.h"
 #include "cluster/calls/direct_calls.h"
 #include "cluster/locks/table_locks.h"
@@ -335,7 +334,6 @@ start_plan(QueryDesc *query, int flags)
 
 	/* After PostgreSQL has checked the privileges. */
 	kluster_refuse_local_query(query->plannedstmt);
-	kluster_check_index_functions(query);
 
 	/* These need the nodes of the executor. The snapshots come first, because the others can start scans. */
 	kluster_start_isolation(query->estate);
@@ -407,7 +405,7 @@ finish_query(QueryDesc *query, bool is_outermost)
 	kluster_execute_rest(query->estate);
 	kluster_finish_changes(query->estate);
 
-	/* Runs the AFTER triggers, which must see all changes, and must not catch the errors of the statement. */
+	/* Runs the actions of foreign keys and the AFTER triggers. These must see all changes, and must not catch their errors. */
 	next_finish(query);
 	kluster_track_finished(query, is_outermost);
 }
@@ -442,6 +440,8 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 		return;
 	kluster_gate_utility(statement);
 	copied = kluster_refuse_local_utility(statement);
+	if (!kluster_is_defining())
+		kluster_refuse_ddl_with_pending(statement);
 	kluster_check_isolation_reset(statement);
 	kluster_isolate_utility(statement);
 
@@ -490,6 +490,8 @@ access_object(ObjectAccessType access, Oid class, Oid object, int column, void *
 	/* First, because a library for security may refuse the access, and a drop has effects on the shards. */
 	if (other_access != NULL)
 		other_access(access, class, object, column, argument);
+	if (class == RelationRelationId && column == 0 && (access == OAT_DROP || access == OAT_TRUNCATE))
+		kluster_refuse_with_pending(object, access == OAT_DROP ? "DROP TABLE" : "TRUNCATE");
 	kluster_track_access(access, class, object, column);
 	kluster_note_for_statistics(access, class, object, column);
 	if (access == OAT_POST_CREATE || access == OAT_POST_ALTER)

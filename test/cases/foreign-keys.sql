@@ -66,3 +66,9 @@ create table p (id int primary key); create table c (id int unique, p int constr
 create table c1 partition of c (constraint c1_id_key check (id >= 0)) default partition by range (id)
 select conrelid::regclass::text, conname, contype from pg_constraint where connamespace::regnamespace::text in ('public', 's')
 B: select conrelid::regclass::text, conname, contype from pg_constraint where connamespace::regnamespace::text in ('public', 's')
+
+-- case: after-trigger-sees-cascades-of-later-rows
+create table p (id int primary key); create table c (id int primary key, p bigint references p on delete cascade); create table audit (id int, remaining bigint); insert into p values (1), (2); insert into c values (1, 1), (2, 2)
+create function f() returns trigger language plpgsql as $$ begin insert into audit select old.id, count(*) from c; return null; end $$; create trigger f after delete on p for each row execute function f()
+delete from p
+select * from audit order by id

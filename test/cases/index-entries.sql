@@ -84,3 +84,8 @@ create or replace function canon(text) returns text language plpgsql immutable a
 reindex table t
 create or replace function canon(text) returns text language plpgsql immutable as $$ begin return $1; end $$
 insert into t values (3, 'Ann')
+
+-- case: expression-of-unusable-index-is-not-computed
+create table t (id int primary key, x text, y text); create index on t using gist (point(x::float8, y::float8))
+insert into t values (1, 'north', '2')
+select count(*) from t

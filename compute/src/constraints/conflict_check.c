@@ -22,6 +22,9 @@
 #include "read/snapshot_rows.h"
 #include "remote/transactions/isolation.h"
 
+/* A former row is compared with this many written ones, so that the time does not grow with the square of the rows. */
+#define RECENT_ROWS 250
+
 /* A column or expression of the index. */
 typedef struct Part
 {
@@ -367,8 +370,10 @@ kluster_begin_conflict_check(Oid relid, Oid index_oid)
 	Relation table = table_open(relid, AccessShareLock);
 	Relation index = index_open(index_oid, AccessShareLock);
 
-	check->check =
-		(KlusterKeyCheck){.constraint = get_index_constraint(index_oid), .run = run, .finds = finds};
+	check->check = (KlusterKeyCheck){.constraint = get_index_constraint(index_oid),
+									 .changed = relid,
+									 .run = run,
+									 .finds = finds};
 	check->relid = relid;
 	check->index = index_oid;
 	check->info = BuildIndexInfo(index);
@@ -408,6 +413,24 @@ kluster_add_conflicting(KlusterConflictCheck *check, TupleTableSlot *row)
 		check->rows = lappend(check->rows, tuple);
 	MemoryContextSwitchTo(caller);
 	return tuple != NULL;
+}
+
+void
+kluster_check_former_row(KlusterConflictCheck *check, TupleTableSlot *row)
+{
+	Outcome outcome = {.other = tuple_of(check, row)};
+	KlusterIndexRow former;
+
+	if (outcome.other == NULL)
+		return;
+	former = row_of(check, outcome.other);
+	for (int i = Max(0, list_length(check->rows) - RECENT_ROWS); i < list_length(check->rows); i++)
+	{
+		KlusterIndexRow written = row_of(check, list_nth(check->rows, i));
+
+		if (conflict(check, &former, &written))
+			raise_violation(&(Portion){.check = check, .rows = &written, .outcomes = &outcome}, 0);
+	}
 }
 
 void

@@ -10,6 +10,7 @@
 #include "catalog/namespace.h"
 #include "catalog/partition.h"
 #include "catalog/pg_constraint.h"
+#include "catalog/pg_inherits.h"
 #include "commands/trigger.h"
 #include "lib/ilist.h"
 #include "utils/fmgroids.h"
@@ -20,6 +21,7 @@
 
 #include "remote/connections/level.h"
 #include "constraints/deferred_key.h"
+#include "table/part.h"
 
 /* What SET CONSTRAINTS has said; a later one replaces an earlier one. */
 typedef struct Timing
@@ -34,6 +36,8 @@ typedef struct Pending
 	KlusterKeyCheck *check;
 	int level;		/* nesting level of the subtransaction that has changed the rows */
 	int checked_in; /* the one that has checked them; 0: none yet */
+	uint64 round;
+	uint64 number;
 } Pending;
 
 /* The checks that wait for the end of a running statement, in its memory. */
@@ -42,6 +46,7 @@ typedef struct StatementChecks
 	dlist_node link;
 	EState *estate;
 	List *checks;
+	uint64 round; /* 0: none has begun */
 	MemoryContextCallback forget;
 } StatementChecks;
 
@@ -50,6 +55,9 @@ static dlist_head statements = DLIST_STATIC_INIT(statements);
 /* In the memory of the transaction. */
 static List *timings = NIL;
 static List *pending = NIL;
+
+/* Numbers the rounds and the pending checks. */
+static uint64 last_number = 0;
 
 bool
 kluster_is_deferred_now(Oid constraint, bool initially)
@@ -88,16 +96,6 @@ kluster_can_hold_later(const KlusterForeignKey *key, const EState *estate)
 		   (estate != NULL && estate->es_plannedstmt != NULL && changing_parts(estate->es_plannedstmt) > 1);
 }
 
-void
-kluster_put_off(KlusterKeyCheck *check)
-{
-	Pending *entry = palloc0(sizeof(Pending));
-
-	entry->check = check;
-	entry->level = kluster_writing_level();
-	pending = lappend(pending, entry);
-}
-
 static void
 forget_statement(void *argument)
 {
@@ -114,21 +112,62 @@ find_statement(const EState *estate)
 	return NULL;
 }
 
+static StatementChecks *
+statement_for(EState *estate)
+{
+	StatementChecks *statement = find_statement(estate);
+
+	if (statement != NULL)
+		return statement;
+	statement = MemoryContextAlloc(estate->es_query_cxt, sizeof(StatementChecks));
+	*statement = (StatementChecks){.estate = estate, .forget = {forget_statement, statement}};
+	dlist_push_head(&statements, &statement->link);
+	MemoryContextRegisterResetCallback(estate->es_query_cxt, &statement->forget);
+	return statement;
+}
+
 static void
 leave_for_statement(const KlusterKeyValues *values, EState *estate)
 {
 	MemoryContext caller = MemoryContextSwitchTo(estate->es_query_cxt);
-	StatementChecks *statement = find_statement(estate);
+	StatementChecks *statement = statement_for(estate);
 
-	if (statement == NULL)
-	{
-		statement = palloc(sizeof(StatementChecks));
-		*statement = (StatementChecks){.estate = estate, .forget = {forget_statement, statement}};
-		dlist_push_tail(&statements, &statement->link);
-		MemoryContextRegisterResetCallback(estate->es_query_cxt, &statement->forget);
-	}
 	statement->checks = lappend(statement->checks, kluster_make_key_check(values));
 	MemoryContextSwitchTo(caller);
+}
+
+void
+kluster_enter_round(EState *estate)
+{
+	StatementChecks *statement = statement_for(estate);
+
+	if (statement->round == 0)
+		statement->round = ++last_number;
+}
+
+void
+kluster_end_round(EState *estate)
+{
+	statement_for(estate)->round = 0;
+}
+
+void
+kluster_put_off(KlusterKeyCheck *check, const EState *estate)
+{
+	const StatementChecks *statement = find_statement(estate);
+	Pending *entry = palloc0(sizeof(Pending));
+
+	entry->check = check;
+	entry->level = kluster_writing_level();
+	entry->number = ++last_number;
+	entry->round = statement != NULL && statement->round != 0 ? statement->round : entry->number;
+	pending = lappend(pending, entry);
+}
+
+bool
+kluster_may_have_put_off(void)
+{
+	return pending != NIL || !dlist_is_empty(&statements);
 }
 
 void
@@ -166,7 +205,7 @@ kluster_check_values(const KlusterKeyValues *values, EState *estate)
 		return;
 	}
 	caller = MemoryContextSwitchTo(TopTransactionContext);
-	kluster_put_off(kluster_make_key_check(values));
+	kluster_put_off(kluster_make_key_check(values), NULL);
 	MemoryContextSwitchTo(caller);
 }
 
@@ -185,7 +224,7 @@ kluster_check_written_key(const KlusterWrittenKey *written)
 	if (!check->finds(check))
 		return;
 	caller = MemoryContextSwitchTo(TopTransactionContext);
-	kluster_put_off(kluster_copy_conflict_check(written->check));
+	kluster_put_off(kluster_copy_conflict_check(written->check), NULL);
 	MemoryContextSwitchTo(caller);
 }
 
@@ -260,17 +299,70 @@ kluster_has_dropped_unchecked(void)
 	return false;
 }
 
-/* A constraint that was dropped in the meantime needs no check. A trigger finds that out itself. */
-static void
-check_pending(void)
+void
+kluster_refuse_with_pending(Oid relid, const char *command)
 {
 	ListCell *cell;
 
 	foreach(cell, pending)
 	{
-		Pending *entry = lfirst(cell);
+		const Pending *entry = lfirst(cell);
 
-		if (entry->check->is_trigger || exists(entry))
+		if (entry->checked_in == 0 && entry->check->changed == relid)
+			ereport(ERROR, (errcode(ERRCODE_OBJECT_IN_USE),
+							errmsg("cannot %s \"%s\" because it has pending trigger events", command,
+								   get_rel_name(relid))));
+	}
+}
+
+void
+kluster_refuse_ddl_with_pending(const Node *statement)
+{
+	bool alters = IsA(statement, AlterTableStmt);
+	Oid relid;
+	ListCell *cell;
+
+	if (pending == NIL || !IsTransactionState() || !(alters || IsA(statement, IndexStmt)))
+		return;
+	relid = RangeVarGetRelid(alters ? ((const AlterTableStmt *) statement)->relation
+									: ((const IndexStmt *) statement)->relation,
+							 NoLock, true);
+	if (!OidIsValid(relid))
+		return;
+	foreach(cell,
+			kluster_is_distributed(relid) ? find_all_inheritors(relid, NoLock, NULL) : list_make1_oid(relid))
+		kluster_refuse_with_pending(lfirst_oid(cell), alters ? "ALTER TABLE" : "CREATE INDEX");
+}
+
+static int
+compare_pending(const ListCell *first, const ListCell *second)
+{
+	const Pending *one = lfirst(first);
+	const Pending *other = lfirst(second);
+
+	if (one->round != other->round)
+		return one->round < other->round ? -1 : 1;
+	return (one->number > other->number) - (one->number < other->number);
+}
+
+/* `constraints`: NIL for all. One that was dropped in the meantime needs no check. A trigger finds that out itself. */
+static void
+check_pending(const List *constraints)
+{
+	for (int i = 0, sorted = 0; i < list_length(pending); i++)
+	{
+		Pending *entry;
+
+		/* What the triggers add has later rounds, so the entries before it keep their places. */
+		if (i == sorted)
+		{
+			list_sort(pending, compare_pending);
+			sorted = list_length(pending);
+		}
+		entry = list_nth(pending, i);
+		if (entry->checked_in == 0 &&
+			(constraints == NIL || list_member_oid(constraints, entry->check->constraint)) &&
+			(entry->check->is_trigger || exists(entry)))
 			check_now(entry);
 	}
 }
@@ -370,10 +462,8 @@ kluster_set_constraints(const ConstraintsSetStmt *statement)
 		set_timing(InvalidOid, statement->deferred);
 	foreach(cell, named)
 		set_timing(lfirst_oid(cell), statement->deferred);
-	foreach(cell, statement->deferred ? NIL : pending)
-		if (statement->constraints == NIL ||
-			list_member_oid(named, ((Pending *) lfirst(cell))->check->constraint))
-			check_now(lfirst(cell));
+	if (!statement->deferred && (statement->constraints == NIL || named != NIL))
+		check_pending(named);
 }
 
 /* Triggers can change temporary tables that have deferred triggers of PostgreSQL, and these can change sharded tables. */
@@ -382,7 +472,7 @@ kluster_check_deferred(void)
 {
 	for (int checked = 0; checked < list_length(pending);)
 	{
-		check_pending();
+		check_pending(NIL);
 		checked = list_length(pending);
 		/* PostgreSQL has closed the cursors before, but triggers can leave new ones. */
 		do

@@ -29,8 +29,24 @@ extern bool kluster_can_hold_later(const KlusterForeignKey *key, const EState *e
 /* Is a deferrable constraint deferred now? `initially`: unless SET CONSTRAINTS has said otherwise. */
 extern bool kluster_is_deferred_now(Oid constraint, bool initially);
 
-/* Leaves a check for the commit. It must be in the memory of the transaction, which is current. */
-extern void kluster_put_off(KlusterKeyCheck *check);
+/* Leaves a check for the commit. It must be in the memory of the transaction, which is current. `estate` may be NULL. */
+extern void kluster_put_off(KlusterKeyCheck *check, const EState *estate);
+
+/*
+ * PostgreSQL defers all queued triggers of a statement before it fires the others, and repeats this for those that actions have queued
+ * meanwhile. So what is put off in such a round comes before all that the statements of its triggers put off.
+ */
+extern void kluster_enter_round(EState *estate);
+extern void kluster_end_round(EState *estate);
+
+/* Can something wait for the commit that comes before the deferred triggers of a new statement? */
+extern bool kluster_may_have_put_off(void);
+
+/* Raises PostgreSQL's error if a check or a trigger for changed rows of this table waits for the commit. */
+extern void kluster_refuse_with_pending(Oid relid, const char *command);
+
+/* The same for the table of ALTER TABLE or CREATE INDEX. */
+extern void kluster_refuse_ddl_with_pending(const Node *statement);
 
 /* Checks the values at the commit or at the end of the statement, depending on the foreign key; at once without `estate`. */
 extern void kluster_check_values(const KlusterKeyValues *values, EState *estate);

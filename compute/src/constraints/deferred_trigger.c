@@ -22,7 +22,6 @@
 typedef struct Firing
 {
 	KlusterKeyCheck check;
-	Oid relid;
 	Oid trigger;
 	TriggerEvent event;
 	Oid role;
@@ -145,13 +144,9 @@ fire(const KlusterKeyCheck *check)
 	MemoryContext scratch =
 		AllocSetContextCreate(CurrentMemoryContext, "kluster trigger", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext caller = MemoryContextSwitchTo(scratch);
-	Relation relation = try_table_open(firing->relid, AccessShareLock);
+	Relation relation = table_open(firing->check.changed, AccessShareLock);
 	Trigger *trigger;
 
-	if (relation == NULL)
-		ereport(ERROR, (errcode(ERRCODE_OBJECT_IN_USE),
-						errmsg("cannot drop a table that has pending trigger events"),
-						errhint("Run SET CONSTRAINTS ALL IMMEDIATE before the DROP.")));
 	/* Copied, because the table's own description can be replaced while the trigger runs. */
 	trigger = find_trigger(CopyTriggerDesc(relation->trigdesc), firing->trigger);
 	if (trigger != NULL)
@@ -162,7 +157,7 @@ fire(const KlusterKeyCheck *check)
 }
 
 static void
-put_off(const TriggerData *data)
+put_off(const TriggerData *data, const EState *estate)
 {
 	TupleDesc columns = RelationGetDescr(data->tg_relation);
 	MemoryContext caller;
@@ -177,7 +172,7 @@ put_off(const TriggerData *data)
 	firing->check.constraint = data->tg_trigger->tgconstraint;
 	firing->check.is_trigger = true;
 	firing->check.run = fire;
-	firing->relid = RelationGetRelid(data->tg_relation);
+	firing->check.changed = RelationGetRelid(data->tg_relation);
 	firing->trigger = data->tg_trigger->tgoid;
 	firing->event = data->tg_event;
 	firing->role = GetUserId();
@@ -189,43 +184,17 @@ put_off(const TriggerData *data)
 	firing->row = toast_flatten_tuple(data->tg_trigtuple, columns);
 	firing->update = data->tg_newtuple == NULL ? NULL : toast_flatten_tuple(data->tg_newtuple, columns);
 	firing->updated_columns = bms_copy(data->tg_updatedcols);
-	kluster_put_off(&firing->check);
+	kluster_put_off(&firing->check, estate);
 	MemoryContextSwitchTo(caller);
 }
 
-/* PostgreSQL calls it in place of the trigger's function, at the end of the statement. */
-static Datum
-fire_or_put_off(PG_FUNCTION_ARGS)
+bool
+kluster_defers_trigger(const TriggerData *data, const EState *estate)
 {
-	TriggerData *data = castNode(TriggerData, fcinfo->context);
 	const Trigger *defined = find_trigger(data->tg_relation->trigdesc, data->tg_trigger->tgoid);
 
-	if (defined != NULL && kluster_is_deferred_now(defined->tgconstraint, defined->tginitdeferred))
-		put_off(data);
-	else
-		call(data);
-	return PointerGetDatum(NULL);
-}
-
-bool
-kluster_take_deferrable_triggers(ResultRelInfo *target)
-{
-	bool found = false;
-
-	for (int i = 0; target->ri_TrigDesc != NULL && i < target->ri_TrigDesc->numtriggers; i++)
-	{
-		/* The statement has its own copy of the triggers. */
-		Trigger *trigger = &target->ri_TrigDesc->triggers[i];
-
-		if (!trigger->tgdeferrable)
-			continue;
-		found = true;
-		trigger->tgdeferrable = false;
-		trigger->tginitdeferred = false;
-		target->ri_TrigFunctions[i] = (FmgrInfo){.fn_addr = fire_or_put_off,
-												 .fn_oid = trigger->tgfoid,
-												 .fn_stats = TRACK_FUNC_ALL,
-												 .fn_mcxt = CurrentMemoryContext};
-	}
-	return found;
+	if (defined == NULL || !kluster_is_deferred_now(defined->tgconstraint, defined->tginitdeferred))
+		return false;
+	put_off(data, estate);
+	return true;
 }

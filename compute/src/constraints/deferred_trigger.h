@@ -10,9 +10,10 @@
 
 #include "postgres.h"
 
+#include "commands/trigger.h"
 #include "nodes/execnodes.h"
 
-/* Call it before a statement changes the first row of the table. It can be called again. Returns false if it has none. */
-extern bool kluster_take_deferrable_triggers(ResultRelInfo *target);
+/* For the call of a deferrable trigger at the end of its statement: keeps it for later if it is deferred now. */
+extern bool kluster_defers_trigger(const TriggerData *data, const EState *estate);
 
 #endif

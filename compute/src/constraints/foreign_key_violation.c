@@ -21,6 +21,7 @@
 
 #include "base/compat.h"
 #include "index/index_column.h"
+#include "remote/connection.h"
 #include "remote/connections/failure.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
@@ -47,13 +48,20 @@ append_columns(StringInfo out, Oid relid, const AttrNumber *columns, int count)
 /* Details of this length may be cut off: MySQL allows 191 bytes, and ends before a character that does not fit. */
 #define DETAIL_BYTES 188
 
+static bool
+may_be_cut(const char *message)
+{
+	const char *details = strstr(message, "(`");
+
+	return details != NULL && strlen(details) >= DETAIL_BYTES;
+}
+
 /* Does the message have `text` where `start` stands? What was cut off counts as equal. */
 static bool
 has_part(const char *message, const char *start, const char *text)
 {
-	const char *details = strstr(message, "(`");
 	const char *found = strstr(message, start);
-	bool is_cut = details != NULL && strlen(details) >= DETAIL_BYTES;
+	bool is_cut = may_be_cut(message);
 
 	if (found == NULL)
 		return is_cut;
@@ -85,6 +93,51 @@ is_meant(const KlusterForeignKey *key, Oid relid, const char *message)
 		   (strstr(message, from) != NULL || (key->relid == relid && strstr(message, COPY_OF_TABLE) != NULL));
 }
 
+static void
+append_text(StringInfo sql, const char *before, const char *text)
+{
+	appendStringInfoString(sql, before);
+	kluster_append_literal(sql, text, strlen(text));
+}
+
+/* Asks the shard whether the name in the message is that of this key. */
+static bool
+is_named(const KlusterForeignKey *key, const char *message)
+{
+	KlusterTable *table = kluster_table(key->relid);
+	StringInfoData sql;
+
+	initStringInfo(&sql);
+	append_text(&sql,
+				"SELECT 1 FROM information_schema.KEY_COLUMN_USAGE WHERE TABLE_SCHEMA = ", table->database);
+	append_text(&sql, " AND TABLE_NAME = ", table->table);
+	append_text(&sql, " AND REFERENCED_TABLE_NAME = ", kluster_table(key->referenced)->table);
+	append_text(&sql, " AND LOCATE(CAST(CONCAT(' CONSTRAINT `', CONSTRAINT_NAME, '`') AS BINARY), ", message);
+	appendStringInfo(&sql, ") GROUP BY CONSTRAINT_NAME HAVING COUNT(*) = %d AND MIN(COLUMN_NAME IN ",
+					 key->count);
+	for (int i = 0; i < key->count; i++)
+		append_text(&sql, i == 0 ? "(" : ", ", kluster_column_name(key->relid, key->columns[i]));
+	appendStringInfoString(&sql, "))");
+	return kluster_has_row(kluster_ddl_connection(table->shard), sql.data);
+}
+
+/* `first` fits the message. If its end is missing, other keys of that table may fit too. */
+static KlusterForeignKey *
+among_similar(KlusterForeignKey *first, const char *message)
+{
+	ListCell *cell;
+
+	foreach(cell, may_be_cut(message) ? kluster_own_foreign_keys(first->relid) : NIL)
+	{
+		KlusterForeignKey *key = lfirst(cell);
+
+		if (key->constraint != first->constraint && !kluster_is_compute_key(key->constraint) &&
+			is_meant(key, InvalidOid, message) && is_named(key, message))
+			return key;
+	}
+	return first;
+}
+
 /* Searches the foreign keys of the table first, because it is nearly always one of these few. */
 KlusterForeignKey *
 kluster_violated_key(Oid relid, const char *message)
@@ -99,7 +152,7 @@ kluster_violated_key(Oid relid, const char *message)
 		/* Temporary tables have PostgreSQL's own foreign keys, and partitioned ones none on a shard. */
 		if (kluster_is_sharded(key->relid) && !kluster_is_compute_key(key->constraint) &&
 			is_meant(key, relid, message))
-			return key;
+			return among_similar(key, pstrdup(message));
 	}
 	return NULL;
 }

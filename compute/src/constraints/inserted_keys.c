@@ -14,7 +14,7 @@
 #include "constraints/key_text.h"
 
 List *
-kluster_begin_keys(Oid relid, const EState *estate)
+kluster_begin_keys(Oid relid, const EState *estate, bool has_triggers)
 {
 	List *keys = NIL;
 	List *collected = NIL;
@@ -26,7 +26,8 @@ kluster_begin_keys(Oid relid, const EState *estate)
 		if (!kluster_is_compute_key(((const KlusterForeignKey *) lfirst(cell))->constraint))
 			keys = lappend(keys, lfirst(cell));
 	foreach(cell, keys)
-		is_needed = is_needed || kluster_can_hold_later(lfirst(cell), estate);
+		is_needed = is_needed || kluster_can_hold_later(lfirst(cell), estate) ||
+					(has_triggers && ((const KlusterForeignKey *) lfirst(cell))->deferrable);
 	if (!is_needed)
 		return NIL;
 	foreach(cell, keys)

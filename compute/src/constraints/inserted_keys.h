@@ -17,8 +17,8 @@ typedef struct KlusterSpan
 	int end;
 } KlusterSpan;
 
-/* A KlusterKeyValues for each foreign key of the table; NIL if none can hold later. */
-extern List *kluster_begin_keys(Oid relid, const EState *estate);
+/* A KlusterKeyValues for each foreign key of the table; NIL if none can hold later. A trigger can still defer one. */
+extern List *kluster_begin_keys(Oid relid, const EState *estate, bool has_triggers);
 
 /* Adds the values of a row. `spans`: where the text has the value of each column, by attribute number - 1. */
 extern void

@@ -171,6 +171,7 @@ kluster_make_key_check(const KlusterKeyValues *values)
 	ReferenceCheck *check = palloc0(sizeof(ReferenceCheck));
 
 	check->check.constraint = key->constraint;
+	check->check.changed = values->deleted ? key->referenced : key->relid;
 	check->check.run = run;
 	check->name = pstrdup(named->name);
 	check->schema = get_namespace_name(get_rel_namespace(named->relid));

@@ -30,6 +30,7 @@ typedef struct KlusterKeyValues
 typedef struct KlusterKeyCheck
 {
 	Oid constraint;
+	Oid changed;									  /* the table whose rows have caused it */
 	bool is_trigger;								  /* runs a function of a user (deferred_trigger.h) */
 	void (*run)(const struct KlusterKeyCheck *check); /* raises PostgreSQL's error if rows violate it */
 

@@ -39,6 +39,7 @@ typedef struct Later
 struct KlusterReferenceCheck
 {
 	KlusterReference *reference;
+	const EState *estate;
 	bool is_deferred;
 	int16 lengths[INDEX_MAX_KEYS];
 	bool by_value[INDEX_MAX_KEYS];
@@ -193,7 +194,8 @@ kluster_check_restricted(KlusterReference *reference, const KlusterKeyRow *row)
 void
 kluster_check_lost(KlusterReference *reference, const KlusterKeyRow *row)
 {
-	if (is_violated(reference, row))
+	/* In this order one query is mostly enough. */
+	if (finds(reference, KLUSTER_FIND_REFERENCING, row) && !finds(reference, KLUSTER_FIND_REFERENCED, row))
 		raise_violation(reference, row, false);
 }
 
@@ -237,19 +239,21 @@ put_off(KlusterReferenceCheck *check, const KlusterKeyRow *row)
 		check->later->check.constraint = check->reference->key->constraint;
 		check->later->check.run = run_later;
 		check->later->at_referenced = check->reference->at_referenced;
-		kluster_put_off(&check->later->check);
+		check->later->check.changed = check->reference->changed;
+		kluster_put_off(&check->later->check, check->estate);
 	}
 	check->later->rows = lappend(check->later->rows, copy_row(check, row));
 	MemoryContextSwitchTo(caller);
 }
 
 KlusterReferenceCheck *
-kluster_begin_reference_check(KlusterReference *reference, uint64 count)
+kluster_begin_reference_check(KlusterReference *reference, uint64 count, const EState *estate)
 {
 	KlusterReferenceCheck *check = palloc0(sizeof(KlusterReferenceCheck));
 	const KlusterForeignKeyEntry *key = reference->key;
 
 	check->reference = reference;
+	check->estate = estate;
 	check->is_deferred = key->deferrable && kluster_is_deferred_now(key->constraint, key->deferred);
 	for (int i = 0; i < key->count; i++)
 		get_typlenbyval(reference->types[i], &check->lengths[i], &check->by_value[i]);

@@ -15,6 +15,7 @@
 #include "postgres.h"
 
 #include "constraints/reference.h"
+#include "nodes/execnodes.h"
 
 typedef struct KlusterReferenceCheck KlusterReferenceCheck;
 
@@ -22,7 +23,8 @@ typedef struct KlusterReferenceCheck KlusterReferenceCheck;
 extern bool kluster_can_violate(const KlusterReference *reference, const KlusterKeyRow *row);
 
 /* For the values of one statement, in the current memory context. `count`: how many there are at most. */
-extern KlusterReferenceCheck *kluster_begin_reference_check(KlusterReference *reference, uint64 count);
+extern KlusterReferenceCheck *
+kluster_begin_reference_check(KlusterReference *reference, uint64 count, const EState *estate);
 
 /* Raises PostgreSQL's error for a violation. If the key is deferred, such a value is checked again before the commit. */
 extern void kluster_check_reference(KlusterReferenceCheck *check, const KlusterKeyRow *row);

@@ -8,6 +8,7 @@
 #include "catalog/partition.h"
 #include "catalog/pg_type.h"
 #include "commands/trigger.h"
+#include "constraints/after_trigger.h"
 #include "executor/executor.h"
 #include "executor/spi.h"
 #include "lib/ilist.h"
@@ -19,7 +20,7 @@
 #include "utils/tuplestore.h"
 
 #include "constraints/deferred_key.h"
-#include "constraints/deferred_trigger.h"
+#include "constraints/reference_turn.h"
 #include "read/own_changes.h"
 #include "table/compute_key.h"
 #include "table/watched_action.h"
@@ -28,46 +29,6 @@
 #include "constraints/reference_action.h"
 #include "constraints/reference_check.h"
 #include "constraints/reference_log.h"
-#include "constraints/reference_values.h"
-
-/* The fields of a logged change: whether the row was deleted, the values of the key, and their replacements. */
-#define MOST_FIELDS (1 + 2 * INDEX_MAX_KEYS)
-
-/* The changes at one end of one key. */
-typedef struct Log
-{
-	struct Statement *statement;
-	Oid constraint;
-	KlusterReference *reference;
-	AttrNumber columns[INDEX_MAX_KEYS]; /* in the changed table */
-	TupleDesc table;
-	MemoryContext context;
-	Tuplestorestate *changes; /* NULL: none */
-	TupleTableSlot *slot;
-	uint64 count;
-	uint64 acted;	/* of these changes */
-	uint64 awaited; /* the same for kluster_await_referencing() */
-	uint64 taken;	/* those whose actions have run, which can be ahead of their turn */
-	uint64 checked; /* those that were checked in their turn */
-	bool has_updates;
-	bool has_asked;			 /* for ... */
-	KlusterLostValues *lost; /* ... this; NULL: each value goes alone */
-} Log;
-
-/* The logs of a statement, and of the actions that it causes. */
-typedef struct Statement
-{
-	dlist_node link;
-	EState *estate;
-	uint64 number; /* lower than last_number once a function or trigger has begun a statement with logs */
-	List *logs;
-	List *to_act; /* the log of each change of a referenced row, in the order of these changes */
-	const KlusterReference *acting; /* its action runs now; NULL: none */
-	SubTransactionId acting_in;
-	bool has_unchecked; /* one of the changes was sent without MySQL's checks */
-	bool keeps_order;	/* of its actions, which could be noticed */
-	MemoryContextCallback forget;
-} Statement;
 
 static dlist_head statements = DLIST_STATIC_INIT(statements);
 static uint64 last_number = 0;
@@ -75,17 +36,17 @@ static uint64 last_number = 0;
 static void
 forget(void *argument)
 {
-	dlist_delete(&((Statement *) argument)->link);
+	dlist_delete(&((KlusterKeyLogs *) argument)->link);
 }
 
-static Statement *
+static KlusterKeyLogs *
 own_statement(const EState *estate)
 {
 	dlist_iter at;
 
 	dlist_foreach(at, &statements)
 	{
-		Statement *statement = dlist_container(Statement, link, at.cur);
+		KlusterKeyLogs *statement = dlist_container(KlusterKeyLogs, link, at.cur);
 
 		if (statement->estate == estate)
 			return statement;
@@ -97,32 +58,33 @@ own_statement(const EState *estate)
  * The statement for which this one is an action. Statements of triggers have their own logs, because they can be rolled back
  * separately.
  */
-static Statement *
+static KlusterKeyLogs *
 causing_statement(const EState *estate)
 {
 	dlist_iter at;
 
 	dlist_foreach(at, &statements)
 	{
-		Statement *statement = dlist_container(Statement, link, at.cur);
+		KlusterKeyLogs *statement = dlist_container(KlusterKeyLogs, link, at.cur);
 
 		if (statement->acting != NULL && statement->acting_in == GetCurrentSubTransactionId() &&
+			(estate->es_top_eflags & EXEC_FLAG_SKIP_TRIGGERS) != 0 &&
 			kluster_is_action(statement->acting, estate->es_sourceText))
 			return statement;
 	}
 	return NULL;
 }
 
-static Statement *
+static KlusterKeyLogs *
 statement_for(EState *estate)
 {
-	Statement *statement = causing_statement(estate);
+	KlusterKeyLogs *statement = causing_statement(estate);
 
 	if (statement == NULL)
 		statement = own_statement(estate);
 	if (statement != NULL)
 		return statement;
-	statement = MemoryContextAllocZero(estate->es_query_cxt, sizeof(Statement));
+	statement = MemoryContextAllocZero(estate->es_query_cxt, sizeof(KlusterKeyLogs));
 	statement->estate = estate;
 	statement->number = ++last_number;
 	statement->forget.func = forget;
@@ -132,16 +94,19 @@ statement_for(EState *estate)
 	return statement;
 }
 
-static Log *
+static KlusterKeyLog *
 make_log(const KlusterForeignKeyEntry *key, bool at_referenced, Relation relation)
 {
-	Log *log = palloc0(sizeof(Log));
+	KlusterKeyLog *log = palloc0(sizeof(KlusterKeyLog));
 	TupleDesc fields = CreateTemplateTupleDesc(1 + 2 * key->count);
 
 	log->constraint = key->constraint;
 	log->reference = kluster_reference(key->constraint, at_referenced);
 	memcpy(log->columns, at_referenced ? key->referenced_columns : key->columns, sizeof(log->columns));
 	log->table = CreateTupleDescCopy(RelationGetDescr(relation));
+	log->meets_triggers = relation->trigdesc != NULL && (relation->trigdesc->trig_update_after_row ||
+														 relation->trigdesc->trig_delete_after_row ||
+														 relation->trigdesc->trig_insert_after_row);
 	log->context = CurrentMemoryContext;
 	TupleDescInitEntry(fields, 1, NULL, BOOLOID, -1, 0);
 	for (int i = 0; i < 2 * key->count; i++)
@@ -150,23 +115,23 @@ make_log(const KlusterForeignKeyEntry *key, bool at_referenced, Relation relatio
 	return log;
 }
 
-static Log *
+static KlusterKeyLog *
 log_for(EState *estate, const KlusterForeignKeyEntry *key, bool at_referenced, Relation relation)
 {
-	Statement *statement = statement_for(estate);
+	KlusterKeyLogs *statement = statement_for(estate);
 	MemoryContext caller;
 	ListCell *cell;
 
 	foreach(cell, statement->logs)
 	{
-		Log *log = lfirst(cell);
+		KlusterKeyLog *log = lfirst(cell);
 
 		if (log->constraint == key->constraint && log->reference->at_referenced == at_referenced)
 			return log;
 	}
 	caller = MemoryContextSwitchTo(statement->estate->es_query_cxt);
 	statement->logs = lappend(statement->logs, make_log(key, at_referenced, relation));
-	((Log *) llast(statement->logs))->statement = statement;
+	((KlusterKeyLog *) llast(statement->logs))->statement = statement;
 	MemoryContextSwitchTo(caller);
 	return llast(statement->logs);
 }
@@ -201,11 +166,11 @@ List *
 kluster_begin_references(EState *estate, Relation relation)
 {
 	Oid relid = RelationGetRelid(relation);
-	const Statement *cause = relation->trigdesc == NULL ? NULL : causing_statement(estate);
+	const KlusterKeyLogs *cause = relation->trigdesc == NULL ? NULL : causing_statement(estate);
 
 	/* That statement fires the AFTER triggers of its actions, with its own copy of them. */
 	if (cause != NULL)
-		(void) kluster_take_deferrable_triggers(ExecGetTriggerResultRel(cause->estate, relid, NULL));
+		kluster_take_after_triggers(cause->estate, ExecGetTriggerResultRel(cause->estate, relid, NULL));
 	return begin_logs(estate, relation, kluster_compute_keys_to(relid), kluster_compute_keys_from(relid));
 }
 
@@ -224,12 +189,12 @@ bool
 kluster_is_referenced(const List *logs)
 {
 	/* begin_logs() puts these logs first. */
-	return logs != NIL && ((const Log *) linitial(logs))->reference->at_referenced;
+	return logs != NIL && ((const KlusterKeyLog *) linitial(logs))->reference->at_referenced;
 }
 
 /* The values of the key in a row; all NULL without a row. */
 static KlusterKeyRow
-values_before(const Log *log, HeapTuple row)
+values_before(const KlusterKeyLog *log, HeapTuple row)
 {
 	KlusterKeyRow key = {{0}};
 
@@ -243,7 +208,7 @@ values_before(const Log *log, HeapTuple row)
 }
 
 static KlusterKeyRow
-values_after(const Log *log, TupleTableSlot *row)
+values_after(const KlusterKeyLog *log, TupleTableSlot *row)
 {
 	KlusterKeyRow key = values_before(log, NULL);
 
@@ -253,7 +218,7 @@ values_after(const Log *log, TupleTableSlot *row)
 }
 
 static bool
-are_same(const Log *log, const KlusterKeyRow *one, const KlusterKeyRow *other)
+are_same(const KlusterKeyLog *log, const KlusterKeyRow *one, const KlusterKeyRow *other)
 {
 	for (int i = 0; i < log->reference->key->count; i++)
 	{
@@ -274,7 +239,7 @@ kluster_takes_over_checks(const List *logs, HeapTuple before, TupleTableSlot *af
 
 	foreach(cell, logs)
 	{
-		const Log *log = lfirst(cell);
+		const KlusterKeyLog *log = lfirst(cell);
 		KlusterKeyRow old = values_before(log, before);
 		KlusterKeyRow new = values_after(log, after);
 
@@ -288,51 +253,7 @@ kluster_takes_over_checks(const List *logs, HeapTuple before, TupleTableSlot *af
 }
 
 static void
-append(Log *log, const KlusterKeyChange *change)
-{
-	MemoryContext caller = MemoryContextSwitchTo(log->context);
-	int count = log->reference->key->count;
-	Datum values[MOST_FIELDS] = {BoolGetDatum(change->deletes)};
-	bool nulls[MOST_FIELDS] = {false};
-
-	memcpy(&values[1], change->key.values, sizeof(Datum) * count);
-	memcpy(&nulls[1], change->key.nulls, sizeof(bool) * count);
-	memcpy(&values[1 + count], change->replacement.values, sizeof(Datum) * count);
-	memcpy(&nulls[1 + count], change->replacement.nulls, sizeof(bool) * count);
-	if (log->changes == NULL)
-		log->changes = tuplestore_begin_heap(false, false, work_mem);
-	tuplestore_putvalues(log->changes, log->slot->tts_tupleDescriptor, values, nulls);
-	log->count++;
-	log->has_updates = log->has_updates || !change->deletes;
-	if (log->reference->at_referenced)
-		log->statement->to_act = lappend(log->statement->to_act, log);
-	MemoryContextSwitchTo(caller);
-}
-
-/* The next change; valid until the next call. Never read beyond the end, or changes that are added later would be skipped. */
-static KlusterKeyChange
-next_change(Log *log)
-{
-	MemoryContext caller = MemoryContextSwitchTo(log->context);
-	int count = log->reference->key->count;
-	TupleTableSlot *slot = log->slot;
-	KlusterKeyChange change = {0};
-
-	CHECK_FOR_INTERRUPTS();
-	if (!tuplestore_gettupleslot(log->changes, true, true, slot))
-		elog(ERROR, "a change for foreign key \"%s\" is lost", log->reference->name);
-	MemoryContextSwitchTo(caller);
-	slot_getallattrs(slot);
-	change.deletes = DatumGetBool(slot->tts_values[0]);
-	memcpy(change.key.values, &slot->tts_values[1], sizeof(Datum) * count);
-	memcpy(change.key.nulls, &slot->tts_isnull[1], sizeof(bool) * count);
-	memcpy(change.replacement.values, &slot->tts_values[1 + count], sizeof(Datum) * count);
-	memcpy(change.replacement.nulls, &slot->tts_isnull[1 + count], sizeof(bool) * count);
-	return change;
-}
-
-static void
-log_change(Log *log, HeapTuple before, TupleTableSlot *after)
+log_change(KlusterKeyLog *log, HeapTuple before, TupleTableSlot *after)
 {
 	KlusterKeyRow old = values_before(log, before);
 	KlusterKeyRow new = values_after(log, after);
@@ -348,7 +269,40 @@ log_change(Log *log, HeapTuple before, TupleTableSlot *after)
 	if (!log->reference->at_referenced)
 		change = (KlusterKeyChange){.key = new, .replacement = values_after(log, NULL)};
 	if (kluster_can_violate(log->reference, &change.key))
-		append(log, &change);
+		kluster_append_change(log, &change);
+}
+
+static bool
+has_triggers(const List *targets)
+{
+	const ListCell *cell;
+
+	foreach(cell, targets)
+		if (((const ResultRelInfo *) lfirst(cell))->ri_TrigDesc != NULL)
+			return true;
+	return false;
+}
+
+/* Also the statement triggers of a partitioned table count. */
+static bool
+may_queue_triggers(const EState *estate)
+{
+	return has_triggers(estate->es_opened_result_relations) ||
+		   has_triggers(estate->es_tuple_routing_result_relations);
+}
+
+/* Before and after a row: no turn may reach across a trigger. */
+static void
+part_turns(const List *logs)
+{
+	const KlusterKeyLog *log = logs == NIL ? NULL : linitial(logs);
+	KlusterKeyLogs *statement = log == NULL ? NULL : log->statement;
+
+	if (statement != NULL && statement->is_open &&
+		(log->meets_triggers ||
+		 (statement->acting == NULL && statement->estate->es_plannedstmt->hasModifyingCTE &&
+		  may_queue_triggers(statement->estate))))
+		statement->is_open = false;
 }
 
 void
@@ -356,8 +310,10 @@ kluster_log_change(const List *logs, HeapTuple before, TupleTableSlot *after)
 {
 	const ListCell *cell;
 
+	part_turns(logs);
 	foreach(cell, logs)
 		log_change(lfirst(cell), before, after);
+	part_turns(logs);
 }
 
 void
@@ -365,9 +321,10 @@ kluster_log_move(const List *logs, HeapTuple before, TupleTableSlot *after, Oid 
 {
 	const ListCell *cell;
 
+	part_turns(logs);
 	foreach(cell, logs)
 	{
-		Log *log = lfirst(cell);
+		KlusterKeyLog *log = lfirst(cell);
 		Oid referenced = log->reference->key->referenced;
 
 		if (!log->reference->at_referenced)
@@ -386,198 +343,22 @@ kluster_log_move(const List *logs, HeapTuple before, TupleTableSlot *after, Oid 
 	}
 }
 
-static KlusterLostValues *
-lost_values_of(Log *log)
-{
-	if (!log->has_asked)
-		log->lost = kluster_begin_lost_values(log->reference);
-	log->has_asked = true;
-	return log->lost;
-}
-
-/* May the actions for later rows run before those of other keys for this one? RESTRICT depends on what the others have removed. */
-static bool
-may_reorder(Statement *statement)
-{
-	bool restricts = false;
-	bool acts = false;
-	ListCell *cell;
-
-	foreach(cell, statement->keeps_order ? NIL : statement->logs)
-	{
-		const Log *log = lfirst(cell);
-		char action = log->reference->key->on_delete;
-
-		if (!log->reference->at_referenced)
-			continue;
-		restricts = restricts || action == FKCONSTR_ACTION_RESTRICT;
-		acts = acts || action == FKCONSTR_ACTION_CASCADE || action == FKCONSTR_ACTION_SETNULL;
-		if (log->has_updates || (restricts && acts) || action == FKCONSTR_ACTION_SETDEFAULT ||
-			kluster_notices_order(log->reference))
-			statement->keeps_order = true;
-	}
-	return !statement->keeps_order;
-}
-
-static void
-act_together(Log *log)
-{
-	KlusterLostValues *lost = log->lost;
-	KlusterKeyChange change;
-
-	for (; log->taken < log->count && lost->count < KLUSTER_MOST_VALUES; log->taken++)
-	{
-		change = next_change(log);
-		kluster_add_lost_value(lost, &change.key);
-	}
-	change = kluster_all_lost_values(lost);
-	log->statement->acting = &lost->together;
-	if (log->reference->key->on_delete != FKCONSTR_ACTION_RESTRICT)
-		kluster_act(&lost->together, &change);
-	else if (kluster_has_referencing(&lost->together, &change.key))
-		for (int i = 0; i < lost->count; i++)
-			kluster_check_restricted(log->reference, &(KlusterKeyRow){.values = {lost->values[i]}});
-	kluster_forget_lost_values(lost);
-}
-
-/* As in PostgreSQL, so that the action of a later key cannot remove the rows first. Many values are checked together at the end. */
-static bool
-is_checked_in_turn(const Log *log, const KlusterKeyChange *change)
-{
-	const KlusterForeignKeyEntry *key = log->reference->key;
-	char action = change->deletes ? key->on_delete : key->on_update;
-
-	return action == FKCONSTR_ACTION_SETDEFAULT ||
-		   (action == FKCONSTR_ACTION_NOACTION && log->count < KLUSTER_FEWEST_VALUES &&
-			!(key->deferrable && kluster_is_deferred_now(key->constraint, key->deferred)));
-}
-
-static void
-act_alone(Log *log)
-{
-	KlusterKeyChange change = next_change(log);
-
-	log->taken++;
-	log->statement->acting = log->reference;
-	kluster_act(log->reference, &change);
-	if (!is_checked_in_turn(log, &change))
-		return;
-	kluster_check_lost(log->reference, &change.key);
-	log->checked++;
-}
-
-static void
-act(Statement *statement)
-{
-	/* By index, because actions add changes. */
-	for (int i = 0; i < list_length(statement->to_act); i++)
-	{
-		Log *log = list_nth(statement->to_act, i);
-
-		if (log->acted++ == log->awaited)
-		{
-			log->awaited = log->count;
-			kluster_await_referencing(log->reference);
-		}
-		if (log->acted <= log->taken)
-			continue;
-		statement->acting_in = GetCurrentSubTransactionId();
-		kluster_in_watched_action = kluster_in_watched_action || statement->has_unchecked;
-		if (log->count - log->taken >= KLUSTER_FEWEST_VALUES && lost_values_of(log) != NULL &&
-			may_reorder(statement))
-			act_together(log);
-		else
-			act_alone(log);
-		statement->acting = NULL;
-	}
-	statement->to_act = NIL;
-}
-
-/* Usually no row refers to any of the values. */
-static void
-check_together(KlusterReferenceCheck *check, KlusterLostValues *lost)
-{
-	KlusterKeyChange all = kluster_all_lost_values(lost);
-
-	if (lost->count < KLUSTER_FEWEST_VALUES || kluster_has_referencing(&lost->together, &all.key))
-		for (int i = 0; i < lost->count; i++)
-			kluster_check_reference(check, &(KlusterKeyRow){.values = {lost->values[i]}});
-	kluster_forget_lost_values(lost);
-}
-
-static void
-check(Log *log)
-{
-	KlusterReferenceCheck *check = kluster_begin_reference_check(log->reference, log->count);
-	KlusterLostValues *lost = log->count >= KLUSTER_FEWEST_VALUES ? lost_values_of(log) : NULL;
-
-	tuplestore_rescan(log->changes);
-	for (uint64 done = 0; log->checked < log->count && done < log->count; done++)
-	{
-		KlusterKeyChange change = next_change(log);
-
-		if (log->reference->at_referenced && !kluster_leaves_rows(log->reference, &change))
-			continue;
-		if (lost == NULL)
-			kluster_check_reference(check, &change.key);
-		else
-			kluster_add_lost_value(lost, &change.key);
-		if (lost != NULL && lost->count == KLUSTER_MOST_VALUES)
-			check_together(check, lost);
-	}
-	if (lost != NULL)
-		check_together(check, lost);
-	kluster_end_reference_check(check);
-	tuplestore_end(log->changes);
-	log->changes = NULL;
-	log->count = log->acted = log->awaited = log->taken = log->checked = 0;
-	log->has_asked = false;
-}
-
-static bool
-has_changes(const Statement *statement)
-{
-	ListCell *cell;
-
-	foreach(cell, statement->logs)
-		if (((const Log *) lfirst(cell))->count > 0)
-			return true;
-	return false;
-}
-
-static void
-run_actions(Statement *statement)
-{
-	bool was_watched = kluster_in_watched_action;
-
-	PG_TRY();
-	{
-		act(statement);
-	}
-	PG_FINALLY();
-	{
-		kluster_in_watched_action = was_watched;
-	}
-	PG_END_TRY();
-}
-
 void
 kluster_enforce_references(EState *estate)
 {
-	Statement *statement = own_statement(estate);
-	ListCell *cell;
+	KlusterKeyLogs *statement = own_statement(estate);
+	KlusterKeyLogs *cause = causing_statement(estate);
 
-	if (statement == NULL || !has_changes(statement))
-		return;
-	kluster_begin_reference_queries();
-	run_actions(statement);
-	foreach(cell, statement->logs)
-	{
-		Log *log = lfirst(cell);
+	if (statement != NULL)
+		kluster_begin_turns(statement);
+	if (cause != NULL && may_queue_triggers(estate))
+		cause->is_open = false;
+}
 
-		if (log->count > 0)
-			check(log);
-		kluster_forget_reference_plans(log->reference);
-	}
-	kluster_end_reference_queries();
+bool
+kluster_has_turns_left(const EState *estate)
+{
+	const KlusterKeyLogs *statement = own_statement(estate);
+
+	return statement != NULL && statement->queue != NIL;
 }

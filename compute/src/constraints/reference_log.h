@@ -2,8 +2,8 @@
  * reference_log.h: collects the changes of a statement that concern compute keys (compute_key.h), and enforces these keys at
  * its end.
  *
- * First the actions run, such as ON DELETE CASCADE. Their own changes go to the same logs, so a cascade of any depth is a
- * loop and no recursion. Then all values are checked (reference.h). The logs use temporary files beyond work_mem.
+ * The changes of actions, such as ON DELETE CASCADE, go to the same logs, so a cascade of any depth is a loop and no recursion.
+ * reference_turn.h has the order. The logs use temporary files beyond work_mem.
  */
 #ifndef KLUSTER_REFERENCE_LOG_H
 #define KLUSTER_REFERENCE_LOG_H
@@ -36,5 +36,8 @@ extern void kluster_log_move(const List *logs, HeapTuple before, TupleTableSlot 
 
 /* Call it at the end of the statement, when the shards have all its changes. */
 extern void kluster_enforce_references(EState *estate);
+
+/* Do actions or checks still wait among its AFTER triggers? */
+extern bool kluster_has_turns_left(const EState *estate);
 
 #endif

@@ -3,14 +3,11 @@
  */
 #include "postgres.h"
 
-#include "access/table.h"
-#include "catalog/pg_inherits.h"
 #include "catalog/pg_type.h"
 #include "utils/array.h"
 #include "utils/datum.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
-#include "utils/rel.h"
 
 #include "constraints/reference_values.h"
 
@@ -71,20 +68,4 @@ kluster_forget_lost_values(KlusterLostValues *lost)
 {
 	MemoryContextReset(lost->context);
 	lost->count = 0;
-}
-
-bool
-kluster_notices_order(const KlusterReference *reference)
-{
-	bool notices = false;
-	ListCell *cell;
-
-	foreach(cell, find_all_inheritors(reference->key->relid, AccessShareLock, NULL))
-	{
-		Relation relation = table_open(lfirst_oid(cell), AccessShareLock);
-
-		notices = notices || relation->trigdesc != NULL || relation->rd_rules != NULL;
-		table_close(relation, NoLock);
-	}
-	return notices;
 }

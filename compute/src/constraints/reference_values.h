@@ -34,7 +34,4 @@ extern KlusterKeyChange kluster_all_lost_values(const KlusterLostValues *lost);
 
 extern void kluster_forget_lost_values(KlusterLostValues *lost);
 
-/* Could a trigger or a rule of the referencing table notice in which order the values are dealt with? */
-extern bool kluster_notices_order(const KlusterReference *reference);
-
 #endif

@@ -57,6 +57,23 @@ kluster_add_written_keys(const List *keys, TupleTableSlot *row)
 	}
 }
 
+void
+kluster_check_former_keys(const List *keys, TupleTableSlot *before, const Bitmapset *changed)
+{
+	const ListCell *cell;
+
+	foreach(cell, keys)
+	{
+		const KlusterWrittenKey *written = lfirst(cell);
+		bool is_changed = false;
+
+		for (int i = 0; i < written->key->count; i++)
+			is_changed |= bms_is_member(written->key->columns[i], changed);
+		if (is_changed && !written->key->deferrable && written->count > 0)
+			kluster_check_former_row(written->check, before);
+	}
+}
+
 bool
 kluster_must_skip(const List *keys, const List *arbiters, TupleTableSlot *row)
 {

@@ -30,6 +30,9 @@ extern List *kluster_begin_written_keys(Relation relation, const AttrNumber *col
  */
 extern void kluster_add_written_keys(const List *keys, TupleTableSlot *row);
 
+/* Before that, for an UPDATE: a constraint that is not deferrable has refused earlier rows that conflict with the former one. */
+extern void kluster_check_former_keys(const List *keys, TupleTableSlot *before, const Bitmapset *changed);
+
 /* Are there so many values that those which are unique already should be forgotten? */
 extern bool kluster_has_many_written_keys(const List *keys);
 

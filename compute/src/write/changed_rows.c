@@ -3,7 +3,9 @@
  */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "catalog/pg_inherits.h"
+#include "catalog/pg_trigger.h"
 #include "executor/executor.h"
 #include "foreign/fdwapi.h"
 #include "lib/ilist.h"
@@ -13,6 +15,7 @@
 
 #include "base/assertion.h"
 #include "write/changed_rows.h"
+#include "write/inner_changes.h"
 #include "write/modify.h"
 #include "write/stored_row.h"
 #include "write/transition.h"
@@ -49,6 +52,22 @@ tables_of(const Query *query)
 }
 
 static bool
+has_before_triggers(const Query *query)
+{
+	Relation table = table_open(rt_fetch(query->resultRelation, query->rtable)->relid, NoLock);
+	int event = query->commandType == CMD_INSERT   ? TRIGGER_TYPE_INSERT
+				: query->commandType == CMD_UPDATE ? TRIGGER_TYPE_UPDATE
+												   : TRIGGER_TYPE_DELETE;
+	bool has = false;
+
+	for (int i = 0; table->trigdesc != NULL && i < table->trigdesc->numtriggers; i++)
+		has |= (table->trigdesc->triggers[i].tgtype & event) != 0 &&
+			   !TRIGGER_FOR_AFTER(table->trigdesc->triggers[i].tgtype);
+	table_close(table, NoLock);
+	return has;
+}
+
+static bool
 changes_one_of(const Query *query, List *relids)
 {
 	ListCell *cell;
@@ -57,7 +76,7 @@ changes_one_of(const Query *query, List *relids)
 	foreach(cell, changes ? tables_of(query) : NIL)
 		if (list_member_oid(relids, lfirst_oid(cell)))
 			return true;
-	return false;
+	return changes && has_before_triggers(query);
 }
 
 /* Only the outermost query can have WITH queries that change rows. */
@@ -124,9 +143,8 @@ kluster_begin_stored_rows(KlusterModify *modify)
 		modify->stored_key = kluster_whole_identity(modify->relation);
 }
 
-static bool
-look_up(KlusterModify *modify, TupleTableSlot *row,
-		bool (*use)(KlusterRowSet *set, const char *text, int length))
+char *
+kluster_stored_text(KlusterModify *modify, TupleTableSlot *row)
 {
 	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
 	StringInfoData condition;
@@ -136,8 +154,17 @@ look_up(KlusterModify *modify, TupleTableSlot *row,
 	appendStringInfoString(&condition, modify->stored_key->whole ? "ROW " : " WHERE ");
 	kluster_append_key(&condition, modify->stored_key, row);
 	MemoryContextSwitchTo(caller);
-	return use(kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation)), condition.data,
-			   condition.len);
+	return condition.data;
+}
+
+static bool
+look_up(KlusterModify *modify, TupleTableSlot *row,
+		bool (*use)(KlusterRowSet *set, const char *text, int length))
+{
+	const char *text = kluster_stored_text(modify, row);
+
+	return use(kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation)), text,
+			   (int) strlen(text));
 }
 
 void
@@ -145,6 +172,7 @@ kluster_note_stored(KlusterModify *modify, TupleTableSlot *row)
 {
 	if (modify->stored_key != NULL)
 		(void) look_up(modify, row, kluster_set_add);
+	kluster_note_inner_row(modify->outer, row);
 }
 
 bool

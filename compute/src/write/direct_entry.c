@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "constraints/index_guard.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "utils/fmgroids.h"
@@ -13,20 +14,6 @@
 #include "table/keys/overflow.h"
 #include "write/direct_entry.h"
 #include "write/written_column.h"
-
-static bool
-is_fallible(Oid function, void *context)
-{
-	return function != F_LOWER_TEXT && function != F_UPPER_TEXT && !get_func_leakproof(function);
-}
-
-/* The contents are computed before it is known whether a row matches. Without one, PostgreSQL raises no error. */
-static bool
-can_fail(Node *node, void *context)
-{
-	return node != NULL && (IsA(node, CoerceToDomain) || check_functions_in_node(node, is_fallible, NULL) ||
-							expression_tree_walker(node, can_fail, NULL));
-}
 
 static Node *
 with_constants(Node *node, void *values)
@@ -55,12 +42,13 @@ leaves_index(const KlusterIndexDefinition *definition, Expr **values)
 	return false;
 }
 
+/* The contents are computed before it is known whether a row matches. Without one, PostgreSQL raises no error. */
 static bool
 is_fixed(const KlusterIndexColumn *column, Expr **values)
 {
 	const KlusterIndexDefinition *definition = column->definition;
 
-	if (can_fail((Node *) definition->predicate, NULL))
+	if (kluster_entry_can_fail((Node *) definition->predicate, NULL))
 		return false;
 	if (leaves_index(definition, values))
 		return true;
@@ -68,7 +56,7 @@ is_fixed(const KlusterIndexColumn *column, Expr **values)
 		if (values[number - 1] == NULL)
 			return false;
 	for (int i = 0; i < definition->count; i++)
-		if (can_fail((Node *) definition->parts[i].value, NULL))
+		if (kluster_entry_can_fail((Node *) definition->parts[i].value, NULL))
 			return false;
 	/* The error about a duplicate needs the row. */
 	return column->kind != KLUSTER_DIGEST;
@@ -86,7 +74,7 @@ kluster_has_fixed_entries(Relation relation, const Bitmapset *assigned, Expr **v
 	foreach(cell, kluster_index_columns_on(relation, assigned))
 		if (!is_fixed(lfirst(cell), values))
 			return false;
-	return true;
+	return !kluster_guards_need_rows(kluster_index_guards(relation), assigned, true);
 }
 
 char *

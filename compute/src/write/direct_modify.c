@@ -24,6 +24,7 @@
 #include "write/deferral.h"
 #include "write/direct_entry.h"
 #include "read/deparse.h"
+#include "write/inner_changes.h"
 #include "write/modify.h"
 #include "base/quote.h"
 #include "read/indexes/locking_search.h"
@@ -429,6 +430,7 @@ kluster_iterate_direct(ForeignScanState *node)
 		.estate = node->ss.ps.state,
 		.sql = sql,
 	};
+	List *outer = kluster_outer_modifies(change.estate, change.relation);
 	uint64 affected;
 	bool defers = kluster_must_defer(node->ss.ps.state, change.relation, change.operation) && !direct->counts;
 
@@ -440,6 +442,8 @@ kluster_iterate_direct(ForeignScanState *node)
 		kluster_guard_change(node,
 							 list_nth(((ForeignScan *) node->ss.ps.plan)->fdw_private, DIRECT_SAFEGUARD),
 							 sql);
+	if (outer != NIL)
+		kluster_note_inner_statement(outer, sql);
 	if (defers)
 	{
 		kluster_defer(node->ss.ps.state, &change);

@@ -14,6 +14,8 @@
 #include "utils/rel.h"
 
 #include "base/compat.h"
+#include "constraints/after_trigger.h"
+#include "constraints/index_guard.h"
 #include "read/row_digest.h"
 #include "table/keys/key_form.h"
 #include "write/changed_rows.h"
@@ -22,6 +24,7 @@
 #include "read/system_column.h"
 #include "table/mirrors.h"
 #include "table/table_shape.h"
+#include "write/inner_changes.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
 #include "base/quote.h"
@@ -249,7 +252,8 @@ kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *
 	modify->sent =
 		MakeSingleTupleTableSlot(CreateTupleDescCopy(RelationGetDescr(modify->relation)), &TTSOpsVirtual);
 	kluster_keep_modify(modify);
-	modify->key_values = kluster_begin_keys(RelationGetRelid(modify->relation), modify->estate);
+	modify->key_values =
+		kluster_begin_keys(RelationGetRelid(modify->relation), modify->estate, modify->has_triggers);
 	if (modify->key_values != NIL)
 		modify->spans = palloc(sizeof(KlusterSpan) * RelationGetDescr(modify->relation)->natts);
 	start_text(modify, &modify->insert, modify->conflicts != NULL ? "INSERT IGNORE INTO " : "INSERT INTO ");
@@ -267,6 +271,8 @@ kluster_begin_insert(ModifyTableState *state, ResultRelInfo *target)
 
 	if (plan == NULL)
 		kluster_begin_copy(state->ps.state);
+	if (target->ri_RootResultRelInfo != NULL)
+		kluster_note_partition(state, target);
 	kluster_check_returning(plan, RelationGetRelid(target->ri_RelationDesc));
 	modify = kluster_new_modify(state->ps.state, target,
 								kluster_inserted_columns(target->ri_RelationDesc, state->ps.state));
@@ -303,6 +309,7 @@ kluster_batch_rows(ResultRelInfo *target)
 	 */
 	if (modify != NULL && modify->conflicts != NULL &&
 		(modify->owner->mt_transition_capture != NULL || modify->written_keys != NIL ||
+		 modify->outer != NIL || kluster_guards_need_rows(modify->guards, NULL, false) ||
 		 (modify->table->shard == KLUSTER_ALL_SHARDS && kluster_some_are_filling())))
 		return 1;
 	return kluster_batch_size;
@@ -407,6 +414,8 @@ append_row(KlusterModify *modify, StringInfo start, TupleTableSlot *slot)
 	ListCell *cell;
 
 	slot_getallattrs(slot);
+	/* The function of an index can run a query, which asks for the rows. */
+	modify->is_sending = true;
 	if (modify->rows == 0)
 	{
 		kluster_begin_waiting(modify);
@@ -429,6 +438,7 @@ append_row(KlusterModify *modify, StringInfo start, TupleTableSlot *slot)
 	kluster_add_written_keys(modify->written_keys, slot);
 	kluster_log_change(modify->references, NULL, slot);
 	modify->rows++;
+	modify->is_sending = false;
 	MemoryContextSwitchTo(caller);
 	MemoryContextReset(modify->scratch);
 }
@@ -623,6 +633,13 @@ kluster_insert(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	kluster_inserter(target)->proposal = NULL;
 	if (stored != NULL)
 		kluster_note_stored(kluster_inserter(target), stored);
+	if (stored == slot)
+	{
+		const KlusterModify *first = target->ri_FdwState;
+
+		kluster_pass_guards(kluster_inserter(target)->guards, slot, NULL, estate);
+		kluster_queue_early_triggers(first->early, first->owner, target, NULL, slot);
+	}
 	if (stored == NULL || !kluster_inserter(target)->returns_xmax)
 		return stored;
 	/* As in PostgreSQL, a row that ON CONFLICT has updated keeps the lock of this transaction. */
@@ -664,6 +681,8 @@ kluster_insert_batch(EState *estate, ResultRelInfo *target, TupleTableSlot **slo
 		if (seen != NULL && !stays_traceable(modify, seen, slots[i]))
 			stored += kluster_send_rows(modify);
 		append_row(modify, &modify->insert, slots[i]);
+		kluster_pass_guards(modify->guards, slots[i], NULL, estate);
+		kluster_note_inner_row(modify->outer, slots[i]);
 		kluster_capture_insert(modify, target, slots[i]);
 		if (is_full(modify))
 			stored += kluster_send_rows(modify);

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "access/table.h"
+#include "access/xact.h"
 #include "catalog/index.h"
 #include "catalog/partition.h"
 #include "commands/trigger.h"
@@ -18,14 +19,18 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "base/assertion.h"
 #include "base/compat.h"
+#include "constraints/after_trigger.h"
+#include "constraints/index_guard.h"
 #include "table/table_shape.h"
+#include "table/watched_action.h"
 #include "write/batch.h"
 #include "write/changed_rows.h"
 #include "write/deferral.h"
-#include "constraints/deferred_trigger.h"
 #include "read/joins/explain_work.h"
 #include "read/deparse.h"
+#include "write/inner_changes.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
 #include "base/quote.h"
@@ -111,10 +116,10 @@ kluster_new_modify(EState *estate, ResultRelInfo *target, List *columns)
 	modify->columns = columns;
 	modify->written_keys = begin_written_keys(modify);
 	modify->references = kluster_begin_references(estate, modify->relation);
-	/* PostgreSQL fires the AFTER triggers of a child with a further copy of them. */
-	if (kluster_take_deferrable_triggers(target) && target->ri_RootResultRelInfo != NULL)
-		(void) kluster_take_deferrable_triggers(
-			ExecGetTriggerResultRel(estate, RelationGetRelid(modify->relation), NULL));
+	modify->guards = columns == NIL ? NIL : kluster_index_guards(modify->relation);
+	modify->outer = kluster_outer_modifies(estate, RelationGetRelid(modify->relation));
+	modify->running_in = GetCurrentSubTransactionId();
+	kluster_take_after_triggers(estate, target);
 	kluster_begin_changing(estate);
 	return modify;
 }
@@ -131,6 +136,19 @@ written_columns(const ModifyTableState *state, Relation relation, const List *at
 	foreach(cell, attributes)
 		assigned = bms_add_member(assigned, lfirst_int(cell));
 	return kluster_updated_columns(relation, assigned, state->ps.state);
+}
+
+/* Most updates assign no column to which a foreign key could refer. */
+static bool
+may_change_keys(const KlusterModify *modify, const List *assigned)
+{
+	const Bitmapset *keys = RelationGetIndexAttrBitmap(modify->relation, INDEX_ATTR_BITMAP_KEY);
+	const ListCell *cell;
+
+	foreach(cell, assigned)
+		if (bms_is_member(lfirst_int(cell) - FirstLowInvalidHeapAttributeNumber, keys))
+			return true;
+	return modify->owner->operation == CMD_DELETE || kluster_in_watched_action;
 }
 
 void
@@ -159,9 +177,12 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 		kluster_keep_modify(modify);
 	}
 	/* A plan lacks the former row if it is older than a trigger that was committed just now. */
-	if (state->operation != CMD_INSERT && AttributeNumberIsValid(modify->identity->whole_row))
+	if (state->operation != CMD_INSERT && AttributeNumberIsValid(modify->identity->whole_row) &&
+		may_change_keys(modify, linitial(private)))
 		modify->watched = kluster_begin_watched_references(modify->estate, modify->relation, state->operation,
 														   boolVal(lsecond(private)));
+	if (state->operation != CMD_INSERT)
+		modify->early = kluster_take_early_triggers(target);
 	if (state->operation != CMD_INSERT && (!IsA(below, ForeignScan) || ((Scan *) below)->scanrelid == 0 ||
 										   modify->estate->es_plannedstmt->hasModifyingCTE))
 		modify->changed = kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation));
@@ -228,6 +249,9 @@ identify_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_
 		before = kluster_former_row(modify, target, plan_slot);
 		kluster_require_unchanged(modify, modify->owner->operation, condition->data, &before);
 	}
+	else if (modify->inner != NULL)
+		kluster_require_unchanged(modify, modify->owner->operation, condition->data, NULL);
+	kluster_note_inner_change(modify->outer, condition->data);
 	return true;
 }
 
@@ -333,10 +357,12 @@ log_references(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pla
 {
 	const List *logs = unchecked ? modify->watched : modify->references;
 	HeapTupleData before;
+	bool has_early = modify->early != NULL && (after != NULL || modify->early->trig_delete_after_row);
 
-	if (logs == NIL || (after == NULL && !kluster_is_referenced(logs)))
+	if (!has_early && (logs == NIL || (after == NULL && !kluster_is_referenced(logs))))
 		return;
 	before = kluster_former_row(modify, target, plan_slot);
+	kluster_queue_early_triggers(modify->early, modify->owner, target, &before, after);
 	kluster_log_change(logs, &before, after);
 }
 
@@ -361,6 +387,7 @@ move_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot, Tup
 	}
 	if (!change_row(modify, target, plan_slot, NULL, false))
 		return NULL;
+	kluster_queue_early_triggers(modify->early, modify->owner, target, &before, NULL);
 	if (triggers != NULL)
 		ExecARDeleteTriggers(modify->estate, target, NULL, &before, NULL, false);
 	is_stored = kluster_store_moved(modify, target, slot);
@@ -368,6 +395,21 @@ move_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot, Tup
 	kluster_log_move(modify->references, &before, is_stored ? slot : NULL,
 					 RelationGetRelid(target->ri_RootResultRelInfo->ri_RelationDesc));
 	return is_stored ? slot : NULL;
+}
+
+static void
+check_indexes(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot, TupleTableSlot *after)
+{
+	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
+	HeapTupleData before = kluster_former_row(modify, target, plan_slot);
+	const Bitmapset *changed = kluster_changed_columns(modify, &before, after);
+
+	if (changed != NULL)
+		kluster_pass_guards(modify->guards, after, changed, modify->estate);
+	if (!kluster_has_inner_changes(modify))
+		kluster_check_former_keys(modify->written_keys, target->ri_oldTupleSlot, changed);
+	kluster_add_written_keys(modify->written_keys, after);
+	MemoryContextSwitchTo(caller);
 }
 
 TupleTableSlot *
@@ -391,11 +433,12 @@ kluster_update(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	}
 	kluster_check_policies(modify, target, slot, WCO_RLS_UPDATE_CHECK);
 	kluster_check_row(modify, target, slot, estate);
-	kluster_add_written_keys(modify->written_keys, slot);
 	MemoryContextSwitchTo(caller);
 	unchecked = takes_over_checks(modify, target, plan_slot, slot);
 	if (!change_row(modify, target, plan_slot, slot, unchecked))
 		return NULL;
+	if (modify->written_keys != NIL || modify->guards != NIL)
+		check_indexes(modify, target, plan_slot, slot);
 	kluster_note_stored(modify, slot);
 	kluster_capture_change(modify, target, plan_slot, slot);
 	log_references(modify, target, plan_slot, slot, unchecked);
@@ -433,6 +476,7 @@ kluster_delete(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 void
 kluster_end_modify(EState *estate, ResultRelInfo *target)
 {
+	KLUSTER_ASSERT(!kluster_has_turns_left(estate));
 	/* Only needed for COPY; otherwise everything was sent already. */
 	if (target->ri_FdwState != NULL)
 		kluster_finish_changes(estate);

@@ -4,12 +4,14 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "executor/executor.h"
 #include "lib/ilist.h"
 #include "utils/rel.h"
 
 #include "table/foreign_key.h"
 #include "table/foreign_key_entry.h"
+#include "table/table_shape.h"
 #include "write/batch.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
@@ -36,6 +38,23 @@ kluster_keep_modify(KlusterModify *modify)
 	modify->forget.func = forget;
 	modify->forget.arg = modify;
 	MemoryContextRegisterResetCallback(modify->estate->es_query_cxt, &modify->forget);
+}
+
+List *
+kluster_outer_modifies(const EState *estate, Oid relid)
+{
+	List *outer = NIL;
+	dlist_iter at;
+
+	dlist_foreach(at, &kept)
+	{
+		KlusterModify *modify = dlist_container(KlusterModify, link, at.cur);
+
+		if (modify->estate != estate && modify->batch != NULL && SubTransactionIsActive(modify->running_in) &&
+			RelationGetRelid(modify->relation) == relid && kluster_is_managed(relid))
+			outer = lappend(outer, modify);
+	}
+	return outer;
 }
 
 void
@@ -158,12 +177,15 @@ kluster_finish_changes(EState *estate)
 	{
 		KlusterModify *modify = dlist_container(KlusterModify, link, at.cur);
 
-		if (modify->estate == estate)
-			kluster_check_written_keys(modify->written_keys);
+		if (modify->estate != estate)
+			continue;
+		modify->running_in = InvalidSubTransactionId;
+		kluster_check_written_keys(modify->written_keys);
 	}
 	kluster_enforce_references(estate);
-	/* Last, because an action can remove a row that lacks its referenced row. */
-	kluster_check_statement(estate);
+	/* Last, because an action can remove a row that lacks its referenced row. Otherwise the last turn does it. */
+	if (!kluster_has_turns_left(estate))
+		kluster_check_statement(estate);
 }
 
 void

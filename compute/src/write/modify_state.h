@@ -35,7 +35,7 @@ typedef struct KlusterModify
 	struct KlusterProposal *proposal; /* for the row that comes next; NULL: it was not read ahead */
 	struct KlusterBatch *batch; /* the rows that wait to be updated or deleted; NULL: each is sent at once */
 	bool collects;	 /* rows wait in `statement` or `batch`, also when PostgreSQL gives them one by one */
-	bool is_sending; /* they are on their way, and must not be sent again */
+	bool is_sending; /* they are on their way, or their text is incomplete */
 	int rows;		 /* that wait */
 	bool unanswered; /* rows were sent, and nobody has asked whether they are stored */
 	TupleTableSlot *first; /* a copy of the first of them, for errors */
@@ -49,6 +49,11 @@ typedef struct KlusterModify
 	List *references;	/* logs for the foreign keys that the compute node enforces (reference_log.h) */
 	List *watched;		/* those for a change that can cause a watched action (watched_action.h) */
 	List *related;		/* this table, and those that share a foreign key with it; NIL: not needed yet */
+	List *guards;		/* index_guard.h */
+	TriggerDesc *early; /* triggers that come before the actions of foreign keys (after_trigger.h) */
+	List *outer;		/* kluster_outer_modifies() */
+	HTAB *inner;		/* inner_changes.h; NULL: none */
+	SubTransactionId running_in; /* InvalidSubTransactionId: it has changed all its rows */
 	KlusterIdentity *identity;
 	KlusterIdentity *stored_key;	 /* for kluster_note_stored(); NULL: the rows are not recorded */
 	struct KlusterRowReader *reader; /* stored_row.h; NULL: not needed yet */
@@ -119,6 +124,9 @@ extern uint64 kluster_send_rows(KlusterModify *modify);
  * released.
  */
 extern void kluster_keep_modify(KlusterModify *modify);
+
+/* The states of other statements that are still updating or deleting rows of this managed table. */
+extern List *kluster_outer_modifies(const EState *estate, Oid relid);
 
 /* Call it before the first row is collected. */
 extern void kluster_begin_waiting(KlusterModify *modify);

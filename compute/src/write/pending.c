@@ -6,6 +6,7 @@
 #include "access/xact.h"
 #include "catalog/pg_class.h"
 #include "executor/executor.h"
+#include "foreign/fdwapi.h"
 #include "lib/ilist.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
@@ -13,12 +14,15 @@
 #include "utils/snapmgr.h"
 
 #include "base/assertion.h"
+#include "constraints/after_trigger.h"
 #include "read/read_ahead.h"
 #include "read/scan.h"
 #include "remote/connections/level.h"
 #include "table/watched_action.h"
 #include "write/changed_rows.h"
 #include "write/deferral.h"
+#include "write/drawn_values.h"
+#include "write/modify.h"
 #include "write/modify_state.h"
 #include "write/pending.h"
 #include "write/proposal.h"
@@ -28,8 +32,9 @@ typedef struct Writer
 {
 	dlist_node link;
 	EState *estate;
-	int level;		 /* of its subtransaction */
-	bool is_sending; /* sending can run queries itself */
+	int level;					 /* of its subtransaction */
+	SubTransactionId running_in; /* the memory of a failed SQL function can outlive its rollback */
+	bool is_sending;			 /* sending can run queries itself */
 	bool may_batch;
 	bool calls_stable;	/* functions, which must not see its changes */
 	ErrorData *failure; /* of changes that were sent for an inner statement */
@@ -68,6 +73,7 @@ add_writer(EState *estate, bool may_batch)
 	KLUSTER_ASSERT(find(estate) == NULL);
 	*writer = (Writer){.estate = estate,
 					   .level = GetCurrentTransactionNestLevel(),
+					   .running_in = GetCurrentSubTransactionId(),
 					   .may_batch = may_batch,
 					   .forget = {forget, writer}};
 	dlist_push_tail(&writers, &writer->link);
@@ -165,7 +171,7 @@ send_outer_changes(CommandId command, const PlannedStmt *inner)
 	{
 		Writer *writer = dlist_container(Writer, link, at.cur);
 
-		if (!writer->is_sending &&
+		if (!writer->is_sending && SubTransactionIsActive(writer->running_in) &&
 			((command > writer->estate->es_output_cid && could_notice(inner, writer)) ||
 			 writer->level < GetCurrentTransactionNestLevel()))
 			send_for_inner(writer);
@@ -225,6 +231,53 @@ end_batches(EState *estate)
 		((ResultRelInfo *) lfirst(cell))->ri_BatchSize = 1;
 }
 
+static int
+count_checks(const ResultRelInfo *target)
+{
+	const TupleConstr *constraints = RelationGetDescr(target->ri_RelationDesc)->constr;
+
+	return constraints == NULL ? 0 : constraints->num_check;
+}
+
+/* Stores the rows that PostgreSQL has kept for a batch. They have no triggers and no RETURNING. */
+static void
+end_batch(ModifyTableState *state, ResultRelInfo *target)
+{
+	int count = target->ri_NumSlots;
+
+	if (target->ri_FdwRoutine == NULL || target->ri_FdwRoutine->ExecForeignInsert != kluster_insert)
+		return;
+	target->ri_BatchSize = 1;
+	target->ri_NumSlots = 0;
+	if (count > 0)
+		(void) kluster_insert_batch(state->ps.state, target, target->ri_Slots, target->ri_PlanSlots, &count);
+	if (state->canSetTag)
+		state->ps.state->es_processed += count;
+}
+
+void
+kluster_note_partition(ModifyTableState *state, ResultRelInfo *partition)
+{
+	Writer *writer = find(state->ps.state);
+	KlusterCalls calls = kluster_calls_since((KlusterCalls){0});
+	ListCell *cell;
+
+	if (writer == NULL || state->ps.plan == NULL ||
+		count_checks(partition) == count_checks(partition->ri_RootResultRelInfo))
+		return;
+	for (int i = 0; i < count_checks(partition); i++)
+		(void) ExecPrepareExpr(stringToNode(
+								   RelationGetDescr(partition->ri_RelationDesc)->constr->check[i].ccbin),
+							   writer->estate);
+	calls = kluster_calls_since(calls);
+	writer->calls_stable |= calls.stables > 0;
+	if (calls.volatiles == 0 || !writer->may_batch)
+		return;
+	writer->may_batch = false;
+	foreach(cell, writer->estate->es_tuple_routing_result_relations)
+		end_batch(state, lfirst(cell));
+}
+
 void
 kluster_send_before_query(const QueryDesc *query)
 {
@@ -253,7 +306,7 @@ prepare_part(PlanState *node, KlusterCalls calls)
 		return;
 	if (calls.volatiles == 0 && may_send_early((ModifyTableState *) node) &&
 		(calls.stables > 0 || kluster_has_repeated_scan(outerPlanState(node))))
-		kluster_read_ahead_at_start(outerPlanState(node));
+		kluster_read_ahead_with_draws(outerPlanState(node));
 	kluster_skip_changed_rows((ModifyTableState *) node);
 	if (calls.volatiles == 0)
 		kluster_read_proposals_ahead((ModifyTableState *) node);
@@ -314,6 +367,7 @@ kluster_start_writer(QueryDesc *query, KlusterCalls calls)
 		return;
 	writer = add_writer(query->estate, !has_parts && calls.volatiles == 0);
 	writer->calls_stable = calls.stables > 0;
+	kluster_take_local_triggers(query->estate);
 	if (!writer->may_batch)
 		end_batches(query->estate);
 	if (!uses_shards(query->plannedstmt))

@@ -13,6 +13,7 @@
 #include "remote/connection.h"
 #include "table/keys/overflow.h"
 #include "table/mirrors.h"
+#include "write/inner_changes.h"
 #include "write/stored_row.h"
 
 typedef struct KlusterRowReader
@@ -90,6 +91,24 @@ kluster_form_stored_row(const KlusterModify *modify, char **fields, const unsign
 	return row;
 }
 
+char *
+kluster_stored_identity(const KlusterModify *modify, KlusterIdentity *key, HeapTuple row,
+						TupleTableSlot *values)
+{
+	StringInfoData condition;
+
+	initStringInfo(&condition);
+	appendStringInfoString(&condition, " WHERE ");
+	if (key != NULL && !key->whole)
+		kluster_append_key(&condition, key, values);
+	else
+	{
+		kluster_append_identifier(&condition, modify->table->row_column);
+		appendStringInfo(&condition, " = " UINT64_FORMAT, kluster_row_number(&row->t_self));
+	}
+	return condition.data;
+}
+
 HeapTuple
 kluster_lock_stored_row(KlusterModify *modify, const char *condition)
 {
@@ -115,7 +134,8 @@ kluster_lock_stored_row(KlusterModify *modify, const char *condition)
 bool
 kluster_has_inner_changes(const KlusterModify *modify)
 {
-	return kluster_is_changed_since(RelationGetRelid(modify->relation), modify->estate->es_output_cid + 1);
+	return modify->inner != NULL ||
+		   kluster_is_changed_since(RelationGetRelid(modify->relation), modify->estate->es_output_cid + 1);
 }
 
 static bool
@@ -139,9 +159,11 @@ is_same_row(TupleDesc description, HeapTuple one, HeapTuple other)
 void
 kluster_require_unchanged(KlusterModify *modify, CmdType operation, const char *condition, HeapTuple before)
 {
-	HeapTuple now = kluster_lock_stored_row(modify, condition);
+	/* Only the values tell what the actions of a shard have changed. */
+	HeapTuple now = before == NULL ? NULL : kluster_lock_stored_row(modify, condition);
 
-	if (now == NULL || !is_same_row(RelationGetDescr(modify->relation), before, now))
+	if (kluster_is_inner_change(modify, condition) ||
+		(before != NULL && (now == NULL || !is_same_row(RelationGetDescr(modify->relation), before, now))))
 		ereport(
 			ERROR,
 			(errcode(ERRCODE_TRIGGERED_DATA_CHANGE_VIOLATION),

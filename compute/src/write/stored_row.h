@@ -16,12 +16,16 @@ extern const char *kluster_stored_row_select(KlusterModify *modify);
 extern HeapTuple
 kluster_form_stored_row(const KlusterModify *modify, char **fields, const unsigned long *lengths);
 
+/* " WHERE ...", as UPDATE and DELETE name such a row of a managed table. `key`: kluster_key_identity(). */
+extern char *kluster_stored_identity(const KlusterModify *modify, KlusterIdentity *key, HeapTuple row,
+									 TupleTableSlot *values);
+
 /* Have functions or triggers of the statement changed its table? */
 extern bool kluster_has_inner_changes(const KlusterModify *modify);
 
 /*
  * Raises PostgreSQL's error if they have changed or deleted the row that the statement has read as `before`. Their
- * change would be lost otherwise.
+ * change would be lost otherwise. `before` may be NULL.
  */
 extern void
 kluster_require_unchanged(KlusterModify *modify, CmdType operation, const char *condition, HeapTuple before);

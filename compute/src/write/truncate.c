@@ -11,10 +11,13 @@
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
 
-#include "constraints/deferred_key.h"
 #include "read/deparse.h"
+#include "remote/connection.h"
+#include "remote/transactions/isolation.h"
 #include "table/foreign_key.h"
 #include "base/quote.h"
+#include "table/mirrors.h"
+#include "table/shape_text.h"
 #include "write/targets.h"
 #include "write/truncate.h"
 #include "write/unchecked.h"
@@ -62,6 +65,17 @@ empty_linked(const List *relids)
 	}
 }
 
+/* A snapshot keeps the rows that others have deleted since. */
+static bool
+seems_to_have_rows(Oid relid)
+{
+	KlusterTable *table = kluster_table(relid);
+
+	return kluster_has_row(kluster_connection(kluster_reading_shard(table->shard), KLUSTER_READ),
+						   psprintf("SELECT 1 FROM %s LIMIT 1",
+									kluster_table_text(table->database, table->table)));
+}
+
 void
 kluster_delete_all_rows(const List *relids)
 {
@@ -72,10 +86,6 @@ kluster_delete_all_rows(const List *relids)
 	{
 		Oid relid = lfirst_oid(cell);
 
-		if (kluster_has_pending_trigger(relid))
-			ereport(ERROR, (errcode(ERRCODE_OBJECT_IN_USE),
-							errmsg("cannot TRUNCATE \"%s\" because it has pending trigger events",
-								   get_rel_name(relid))));
 		if (kluster_foreign_keys_of(relid, 0) != NIL)
 			linked = lappend_oid(linked, relid);
 		else
@@ -83,4 +93,7 @@ kluster_delete_all_rows(const List *relids)
 	}
 	if (linked != NIL)
 		empty_linked(linked);
+	foreach(cell, relids)
+		if (kluster_uses_snapshots() && seems_to_have_rows(lfirst_oid(cell)))
+			kluster_switch_to_locks();
 }

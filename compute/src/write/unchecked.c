@@ -11,6 +11,7 @@
 
 #include "base/quote.h"
 #include "remote/connections/failure.h"
+#include "remote/statements/metadata.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "table/options.h"
@@ -68,35 +69,6 @@ no_values(KlusterForeignKey *key, bool deleted)
 	values->deleted = deleted;
 	initStringInfo(&values->text);
 	return values;
-}
-
-/*
- * An empty KlusterKeyValues for each foreign key that MySQL would check for an UPDATE or DELETE of the table. NIL if there
- * is none, or if one of them has an action, which MySQL would skip as well.
- */
-static List *
-concerned_keys(Oid relid, const KlusterChangeText *change)
-{
-	List *concerned = NIL;
-	ListCell *cell;
-
-	foreach(cell, kluster_foreign_keys_of(relid, 0))
-	{
-		KlusterForeignKey *key = kluster_foreign_key(lfirst_oid(cell));
-
-		/* That of a partitioned table has no rows of its own. */
-		if (!kluster_is_sharded(key->relid) || kluster_is_compute_key(key->constraint))
-			continue;
-		if (key->relid == relid && changes_columns(change, relid, key->columns, key->count))
-			concerned = lappend(concerned, no_values(key, false));
-		if (key->referenced != relid ||
-			!(change->deletes || changes_columns(change, relid, key->referenced_columns, key->count)))
-			continue;
-		if ((change->deletes ? key->on_delete : key->on_update) != FKCONSTR_ACTION_NOACTION)
-			return NIL;
-		concerned = lappend(concerned, no_values(key, true));
-	}
-	return concerned;
 }
 
 static void
@@ -174,6 +146,57 @@ read_values(KlusterConnection *connection, const KlusterChangeText *change, Klus
 	return rows;
 }
 
+/* Mappers assign all columns of a row, also those that keep their values. Locks the rows. */
+static bool
+keeps_referenced_values(KlusterConnection *connection, const KlusterChangeText *change,
+						const KlusterForeignKey *key)
+{
+	StringInfoData sql;
+
+	initStringInfo(&sql);
+	appendStringInfoString(&sql, "SELECT COALESCE(MIN(TRUE");
+	for (int i = 0; i < key->count; i++)
+	{
+		char *name = kluster_column_name(key->referenced, key->referenced_columns[i]);
+		const char *value = kluster_assigned_value(change, name);
+
+		if (value != NULL)
+			appendStringInfo(&sql, " AND %s <=> (%s)", kluster_identifier(name), value);
+	}
+	appendStringInfo(&sql, "), 1) FROM %s FOR UPDATE", change->rows);
+	return strcmp(kluster_value(connection, sql.data), "1") == 0;
+}
+
+/*
+ * An empty KlusterKeyValues for each foreign key that MySQL would check for an UPDATE or DELETE of the table. NIL if there
+ * is none, or if one of them has an action, which MySQL would skip as well.
+ */
+static List *
+concerned_keys(KlusterConnection *connection, Oid relid, const KlusterChangeText *change)
+{
+	List *concerned = NIL;
+	ListCell *cell;
+
+	foreach(cell, kluster_foreign_keys_of(relid, 0))
+	{
+		KlusterForeignKey *key = kluster_foreign_key(lfirst_oid(cell));
+
+		/* That of a partitioned table has no rows of its own. */
+		if (!kluster_is_sharded(key->relid) || kluster_is_compute_key(key->constraint))
+			continue;
+		if (key->relid == relid && changes_columns(change, relid, key->columns, key->count))
+			concerned = lappend(concerned, no_values(key, false));
+		if (key->referenced != relid ||
+			!(change->deletes || changes_columns(change, relid, key->referenced_columns, key->count)))
+			continue;
+		if ((change->deletes ? key->on_delete : key->on_update) == FKCONSTR_ACTION_NOACTION)
+			concerned = lappend(concerned, no_values(key, true));
+		else if (change->deletes || !keeps_referenced_values(connection, change, key))
+			return NIL;
+	}
+	return concerned;
+}
+
 KlusterUnchecked *
 kluster_insert_without_checks(const KlusterChange *change)
 {
@@ -193,13 +216,18 @@ kluster_without_checks(const KlusterChange *change, KlusterConnection *connectio
 	KlusterForeignKey *violated =
 		message == NULL || is_unnamed ? NULL : kluster_violated_key(change->relation, message);
 	KlusterChangeText *text = kluster_read_change(change->sql);
-	List *values = text == NULL ? change->key_values : concerned_keys(change->relation, text);
+	List *values;
 	KlusterUnchecked *unchecked;
 	ListCell *cell;
 
 	/* If the shard has not named the key, the checks of this node find it. */
-	if (values == NIL ||
-		!(is_unnamed ? text != NULL : violated != NULL && kluster_can_hold_later(violated, change->estate)))
+	if (!(is_unnamed ? text != NULL : violated != NULL && kluster_can_hold_later(violated, change->estate)))
+		return NULL;
+	values = text == NULL ? change->key_values : concerned_keys(connection, change->relation, text);
+	/* The connection may have forgotten the error. */
+	if (values == NIL && text != NULL && !text->deletes && change->singles == NIL)
+		kluster_raise_foreign_key_violation(change->relation, change->row, message, false);
+	if (values == NIL)
 		return NULL;
 	unchecked = kluster_insert_without_checks(change);
 	unchecked->values = values;
@@ -219,6 +247,6 @@ kluster_check_unchecked(const KlusterUnchecked *unchecked, uint64 affected, ESta
 		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 						errmsg("other sessions have added rows while the statement changed some"),
 						errhint("Run the transaction again.")));
-	foreach(cell, unchecked->values)
+	foreach(cell, affected == 0 ? NIL : unchecked->values)
 		kluster_check_values(lfirst(cell), estate);
 }

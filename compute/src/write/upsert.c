@@ -22,6 +22,8 @@
 #include "utils/rel.h"
 
 #include "base/compat.h"
+#include "constraints/after_trigger.h"
+#include "constraints/index_guard.h"
 #include "read/deparse.h"
 #include "base/quote.h"
 #include "read/snapshot_rows.h"
@@ -32,6 +34,7 @@
 #include "write/batch.h"
 #include "write/changed_rows.h"
 #include "constraints/reference_log.h"
+#include "write/inner_changes.h"
 #include "write/proposal.h"
 #include "write/stored_row.h"
 #include "write/transition.h"
@@ -71,6 +74,7 @@ kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, const List *a
 	upsert->touched = kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation));
 	modify->watched = kluster_begin_watched_references(modify->estate, modify->relation, CMD_UPDATE,
 													   observes_actions(modify, target->ri_TrigDesc));
+	modify->early = kluster_take_early_triggers(target);
 	return upsert;
 }
 
@@ -139,20 +143,9 @@ raise_second_time(void)
 static char *
 identity_of(KlusterModify *modify, HeapTuple existing, TupleTableSlot *before)
 {
-	StringInfoData condition;
-
 	if (!kluster_is_managed(RelationGetRelid(modify->relation)))
 		return pstrdup(modify->upsert->arbiter->key.data);
-	initStringInfo(&condition);
-	appendStringInfoString(&condition, " WHERE ");
-	if (!modify->stored_key->whole)
-		kluster_append_key(&condition, modify->stored_key, before);
-	else
-	{
-		kluster_append_identifier(&condition, modify->table->row_column);
-		appendStringInfo(&condition, " = " UINT64_FORMAT, kluster_row_number(&existing->t_self));
-	}
-	return condition.data;
+	return kluster_stored_identity(modify, modify->stored_key, existing, before);
 }
 
 /* Returns whether the compute node enforces all foreign keys for the change. */
@@ -163,8 +156,10 @@ collect_update(KlusterModify *modify, HeapTuple existing, TupleTableSlot *before
 	char *identity = identity_of(modify, existing, before);
 
 	(void) kluster_set_add(modify->upsert->touched, identity, (int) strlen(identity));
+	kluster_note_inner_change(modify->outer, identity);
 	if (change.changed == NULL)
 		return false;
+	kluster_pass_guards(modify->guards, after, change.changed, modify->estate);
 	change.condition = identity + strlen(" WHERE ");
 	change.unchecked = kluster_takes_over_checks(modify->watched, existing, after);
 	kluster_collect_change(modify->batch, &change);
@@ -201,6 +196,10 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	if (kluster_set_has(modify->upsert->touched, key->data, key->len) ||
 		kluster_was_stored(modify, set->oc_Existing))
 		raise_second_time();
+	if (modify->inner != NULL &&
+		(kluster_is_inner_change(modify, identity_of(modify, existing, set->oc_Existing)) ||
+		 kluster_is_inner_change(modify, kluster_stored_text(modify, set->oc_Existing))))
+		raise_second_time();
 	context->ecxt_scantuple = set->oc_Existing;
 	context->ecxt_innertuple = proposed;
 	context->ecxt_outertuple = NULL;
@@ -213,20 +212,23 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 		kluster_was_stored(modify, set->oc_Existing))
 		return NULL;
 	before = ExecFetchSlotHeapTuple(set->oc_Existing, false, NULL);
+	before->t_tableOid = RelationGetRelid(modify->relation);
 	if (target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_update_before_row &&
 		!kluster_fire_before_update(modify->estate, target, before, after))
 		return NULL;
 	(void) kluster_set_add(modify->upsert->touched, key->data, key->len);
 	if (kluster_has_inner_changes(modify))
-		kluster_require_unchanged(modify, CMD_UPDATE, key->data, before);
+		kluster_require_unchanged(modify, CMD_UPDATE, identity_of(modify, existing, set->oc_Existing),
+								  before);
 	check_new_row(modify, target, after);
 	kluster_add_written_keys(modify->written_keys, after);
 	/* In PostgreSQL that row would conflict with this one when its turn has come. */
 	if (modify->proposal != NULL && kluster_is_stored_later(modify->proposal, after))
 		raise_second_time();
 	unchecked = collect_update(modify, existing, set->oc_Existing, after);
-	kluster_log_change(unchecked ? modify->watched : modify->references, before, after);
 	kluster_capture_upsert(modify, target, before, after);
+	kluster_queue_early_triggers(modify->early, modify->owner, target, before, after);
+	kluster_log_change(unchecked ? modify->watched : modify->references, before, after);
 	ExecARUpdateTriggers(modify->estate, target, NULL, NULL, NULL, before, after, NIL,
 						 modify->owner->mt_oc_transition_capture, false);
 	return after;

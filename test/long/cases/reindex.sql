@@ -33,3 +33,27 @@ create table t (id int primary key, name text, doc jsonb); create index on t (ca
 do $$ begin for i in 1..8 loop execute format('create index i%s on t ((doc ->> %L))', i, 'k' || i); end loop; end $$
 do $$ begin for i in 1..8 loop execute format('reindex index i%s', i); end loop; end $$
 B: select id from t where canon(name) = 'a'
+
+-- case: index-function-needed-without-new-row
+create role clerk; grant clerk to current_user
+create function twice(int) returns int language sql immutable as 'select $1 * 2'; revoke execute on function twice from public; create table t (id int primary key, n int); create index on t (twice(n)); create table t1 () inherits (t); grant all on t, t1 to clerk
+create function f() returns trigger language plpgsql as $$ begin insert into t1 values (new.*); return null; end $$; create trigger f before insert on t for each row execute function f()
+B: set role clerk
+B: insert into t select * from t1
+B: insert into t values (1, 1)
+select * from t
+
+-- case: index-function-of-update-and-with
+create role clerk; grant clerk to current_user
+create function twice(int) returns int language sql immutable as 'select $1 * 2'; revoke execute on function twice from public; create table t (id int primary key, n int); create index on t (twice(n)); grant all on t to clerk; insert into t values (1, 1)
+B: set role clerk
+B: with i as (insert into t values (2, 2) returning id) select * from i
+B: update t set n = 5 where id = 1
+select * from t
+
+-- case: index-function-sends-half-built-insert
+create table synonym (word varchar(20) primary key, usual text); insert into synonym values ('colour', 'color')
+create function usual_form(text) returns text language plpgsql immutable as $$ declare w text; begin select usual into strict w from public.synonym where word = $1; return w; exception when no_data_found then return $1; end $$
+create table tag (id int primary key, name text); create index on tag (usual_form(name))
+insert into tag values (1, 'colour'), (2, 'size'), (3, 'color')
+B: select * from tag where usual_form(name) = 'color'

@@ -19,6 +19,7 @@
 #include "definitions/sequences/sequence_draw.h"
 #include "definitions/sequences/sequence_session.h"
 #include "definitions/sequences/sequence_store.h"
+#include "write/drawn_values.h"
 
 /*
  * A statement that makes this many calls without a pause loads rows in bulk. It would be slowed down a thousand times by a
@@ -124,12 +125,23 @@ set_current(Known *known, int64 value)
 	known->current = value;
 }
 
+static void
+note_value(Oid relid, int64 value)
+{
+	Known *known = known_of(relid);
+
+	last_used = known == NULL ? InvalidOid : relid;
+	if (known != NULL)
+		set_current(known, value);
+}
+
 void
 kluster_note_next_value(const KlusterSequence *sequence, int64 value)
 {
-	last_used = sequence == NULL ? InvalidOid : sequence->relid;
-	if (sequence != NULL)
-		set_current(known_of(last_used), value);
+	Oid relid = sequence == NULL ? InvalidOid : sequence->relid;
+
+	note_value(relid, value);
+	kluster_record_draw(relid, value, note_value);
 }
 
 void

@@ -5,6 +5,7 @@
 
 #include "access/htup_details.h"
 #include "access/xact.h"
+#include "executor/spi.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
@@ -143,9 +144,10 @@ decide(List *needed, bool is_remote)
 void
 kluster_begin_isolation(List *needed, bool is_remote)
 {
-	/* Outside of a block, a transaction that uses no shard with its first statement mostly has no other. */
-	if (IsolationUsesXactSnapshot() && isolation.method == UNDECIDED && (is_remote || IsTransactionBlock()) &&
-		!IsInParallelMode() && kluster_topology_if_set() != NULL)
+	/* Outside of a block or a procedure, a transaction that uses no shard with its first statement mostly has no other. */
+	if (IsolationUsesXactSnapshot() && isolation.method == UNDECIDED &&
+		(is_remote || IsTransactionBlock() || SPI_inside_nonatomic_context()) && !IsInParallelMode() &&
+		kluster_topology_if_set() != NULL)
 		decide(needed, is_remote);
 }
 

@@ -1,0 +1,71 @@
+-- case: batched-set-null-before-cascade
+create table p (id int primary key); create table c (id int primary key, a bigint references p on delete set null, b bigint references p on delete cascade, check (a is not null or b is null)); insert into p select generate_series(1, 150); insert into c values (1, 2, 1)
+delete from p
+select count(*) from p
+
+-- case: no-action-after-cascade-for-many-rows
+create table person (id int primary key); create table doc (id int primary key, author bigint references person, owner bigint references person on delete cascade); insert into person select generate_series(1, 150); insert into doc values (1, 1, 1)
+delete from person
+select * from doc
+
+-- case: check-in-turn-before-trigger-of-parent
+create table account (id int primary key); create table post (id int primary key, account bigint references account on delete cascade); create table pin (account int, post bigint references post)
+create function f() returns trigger language plpgsql as $$ begin delete from pin where account = old.id; return null; end $$; create trigger f after delete on account for each row execute function f()
+insert into account values (1); insert into post values (1, 1); insert into pin values (1, 1)
+delete from account
+select count(*) from post
+
+-- case: truncate-with-pending-foreign-key
+create table p (id int primary key); create table c (id int primary key, p int references p initially deferred); insert into p values (1); insert into c values (1, 1)
+begin; insert into c values (2, 2); truncate c
+commit
+select * from c
+
+-- case: cascade-has-no-trigger-depth
+create table invoice (id int primary key); create table line (id int primary key, invoice int references invoice on delete cascade); insert into invoice values (1), (2); insert into line values (1, 1), (2, 2)
+create function f() returns trigger language plpgsql as $$ begin if pg_trigger_depth() = 1 then return null; end if; return old; end $$; create trigger only_by_cascade before delete on line for each row execute function f()
+delete from line where id = 2
+delete from invoice where id = 1
+B: select * from line
+
+-- case: cascade-passes-condition-on-trigger-depth
+create table person (id int primary key); create table doc (id int primary key, editor bigint references person on delete set null on update cascade); create table audit (name text, id int, depth int); insert into person values (1), (2); insert into doc values (1, 1), (2, 2)
+create function f() returns trigger language plpgsql as $$ begin insert into audit values (tg_name, new.id, pg_trigger_depth()); return null; end $$; create trigger by_user after update on doc for each row when (pg_trigger_depth() = 0) execute function f(); create trigger by_all after update on doc for each row execute function f()
+delete from person where id = 1
+update person set id = 3
+select * from audit
+
+-- case: before-trigger-defers-foreign-key
+create table account (id int primary key); create table login (id int primary key, account int constraint login_account references account deferrable)
+create function f() returns trigger language plpgsql as $$ begin set constraints login_account deferred; return new; end $$; create trigger f before insert on login for each row execute function f()
+begin; insert into login values (1, 1); insert into account values (1)
+commit
+select * from login
+
+-- case: cut-message-names-other-key
+create schema tenant_0123456789abcdef0123; set search_path = tenant_0123456789abcdef0123; create table person (id int primary key); insert into person values (1)
+create table procurement_purchaseorderapprovalworkflowstepassignmenthistory (id int primary key, responsible_organisational_unit_representative_before_id int constraint a references person, responsible_organisational_unit_representative_after_id int constraint b references person initially deferred, responsible_organisational_unit_representative_deputy_id int constraint c references person)
+begin; insert into procurement_purchaseorderapprovalworkflowstepassignmenthistory values (1, 1, 2, 1); insert into person values (2)
+commit
+create function f() returns text language plpgsql as $$ declare n text; begin insert into procurement_purchaseorderapprovalworkflowstepassignmenthistory values (2, 1, 1, 9); return null; exception when foreign_key_violation then get stacked diagnostics n = constraint_name; return n; end $$
+select f()
+
+-- case: mapper-assigns-unchanged-key-beside-deferred-one
+create table image (id int primary key); create table product (id int primary key, sku int unique, image int references image initially deferred); create table stock (sku int references product (sku) on update cascade); insert into product values (1, 10, null); insert into stock values (10)
+begin; update product set sku = 10, image = 5 where id = 1; insert into image values (5)
+commit
+select * from product
+
+-- case: snapshot-after-commit-in-procedure
+create table t (id int primary key); create table log (n bigint); select pg_advisory_lock(1)
+B: do $$ begin commit; set transaction isolation level repeatable read; perform pg_advisory_xact_lock(1); insert into log select count(*) from t; end $$
+insert into t values (1)
+select pg_advisory_unlock(1)
+B: select * from log
+
+-- case: long-cascade-with-triggers-beyond-work-mem
+create table t (id int primary key, up int references t on delete cascade, pad text); create table c (t bigint references t); create sequence s; insert into t select g, case when g > 300 then g - 300 end, repeat('x', 500) from generate_series(1, 900) g
+create function f() returns trigger language plpgsql as $$ begin assert old.id = (nextval('s') + 1) / 2 and length(old.pad) = 500; return null; end $$; create trigger f after delete on t for each row execute function f(); create trigger "F" after delete on t for each row execute function f()
+set work_mem = '64kB'
+do $$ begin execute 'explain analyze delete from t where id <= 300'; end $$
+select currval('s'), count(*) from t
