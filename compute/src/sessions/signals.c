@@ -17,6 +17,7 @@
 
 #include "base/compat.h"
 #include "cluster/calls/replaced_calls.h"
+#include "cluster/locks/holders.h"
 #include "sessions/signals.h"
 
 /* The subjects of questions. */
@@ -184,19 +185,34 @@ kluster_end_session(PG_FUNCTION_ARGS)
 	return signal_by_arguments(fcinfo, END, F_PG_TERMINATE_BACKEND);
 }
 
+/* pg_locks shows the process that holds locks here for a session of another compute node. */
+static int
+meant_session(int pid)
+{
+	uint32 node;
+	int session;
+	const KlusterPeer *peer = pid > 0 && kluster_session_of_holder(pid, &node, &session)
+								  ? kluster_peer_with_id(kluster_peers(true), node)
+								  : NULL;
+
+	return peer == NULL ? pid : kluster_session_number(peer, session);
+}
+
 Datum
 kluster_cancel_backend(PG_FUNCTION_ARGS)
 {
+	int session = meant_session(PG_GETARG_INT32(0));
+
 	kluster_check_replaced_call(fcinfo->flinfo);
-	if (PG_GETARG_INT32(0) < KLUSTER_PID_LIMIT)
+	if (session < KLUSTER_PID_LIMIT)
 		return pg_cancel_backend(fcinfo);
-	PG_RETURN_BOOL(signal_session(PG_GETARG_INT32(0), CANCEL, 0));
+	PG_RETURN_BOOL(signal_session(session, CANCEL, 0));
 }
 
 Datum
 kluster_terminate_backend(PG_FUNCTION_ARGS)
 {
-	int session = PG_GETARG_INT32(0);
+	int session = meant_session(PG_GETARG_INT32(0));
 	int64 milliseconds = PG_GETARG_INT64(1);
 	TimestampTz begun = GetCurrentTimestamp();
 

@@ -3,10 +3,16 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/htup.h"
+#include "access/table.h"
+#include "catalog/pg_authid.h"
 #include "nodes/parsenodes.h"
 #include "storage/shmem.h"
 #include "storage/spin.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
+#include "utils/snapmgr.h"
 
 #include "base/shared_memory.h"
 #include "workload/former_roles.h"
@@ -21,6 +27,9 @@ typedef struct Names
 } Names;
 
 static Names *shared = NULL;
+
+/* Those of this transaction. */
+static Names own;
 
 static void
 begin(void)
@@ -41,13 +50,28 @@ kluster_former_roles_init(void)
 }
 
 static void
-note(const char *name)
+note(Names *names, const char *name)
 {
-	SpinLockAcquire(&shared->lock);
-	if (shared->count < PLACES)
-		namestrcpy(&shared->names[shared->count], name);
-	shared->count = Min(shared->count, PLACES) + 1;
-	SpinLockRelease(&shared->lock);
+	if (names->count < PLACES)
+		namestrcpy(&names->names[names->count], name);
+	names->count = Min(names->count, PLACES) + 1;
+}
+
+/* DROP ROLE IF EXISTS accepts any name. A role that it has dropped still has its row. */
+static bool
+has_existed(const char *name)
+{
+	Relation catalog = table_open(AuthIdRelationId, AccessShareLock);
+	ScanKeyData key;
+	SysScanDesc scan;
+	bool found;
+
+	ScanKeyInit(&key, Anum_pg_authid_rolname, BTEqualStrategyNumber, F_NAMEEQ, CStringGetDatum(name));
+	scan = systable_beginscan(catalog, AuthIdRolnameIndexId, true, SnapshotAny, 1, &key);
+	found = HeapTupleIsValid(systable_getnext(scan));
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return found;
 }
 
 void
@@ -56,12 +80,27 @@ kluster_note_former_roles(const Node *statement)
 	ListCell *cell;
 
 	if (IsA(statement, RenameStmt) && ((const RenameStmt *) statement)->renameType == OBJECT_ROLE)
-		note(((const RenameStmt *) statement)->subname);
+		note(&own, ((const RenameStmt *) statement)->subname);
 	if (!IsA(statement, DropRoleStmt))
 		return;
 	/* DROP ROLE refuses CURRENT_USER and the like, so each role has a name. */
 	foreach(cell, ((const DropRoleStmt *) statement)->roles)
-		note(lfirst_node(RoleSpec, cell)->rolename);
+		if (has_existed(lfirst_node(RoleSpec, cell)->rolename))
+			note(&own, lfirst_node(RoleSpec, cell)->rolename);
+}
+
+void
+kluster_end_former_roles(bool committed)
+{
+	if (committed && own.count > 0)
+	{
+		SpinLockAcquire(&shared->lock);
+		/* A name beyond the last place is only counted. */
+		for (int i = 0; i < own.count; i++)
+			note(shared, NameStr(own.names[i % PLACES]));
+		SpinLockRelease(&shared->lock);
+	}
+	own.count = 0;
 }
 
 bool

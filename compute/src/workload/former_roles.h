@@ -14,6 +14,9 @@ extern void kluster_former_roles_init(void);
 /* After any utility statement that has succeeded. */
 extern void kluster_note_former_roles(const Node *statement);
 
+/* At the end of each transaction. */
+extern void kluster_end_former_roles(bool committed);
+
 extern bool kluster_has_former_roles(void);
 
 /* Removes the names that wait, and returns them. NIL: there were too many. */

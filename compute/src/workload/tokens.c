@@ -7,6 +7,9 @@
 
 #include "workload/tokens.h"
 
+/* The values that standard_conforming_strings has had in this session. */
+static bool has_been[2];
+
 static inline bool
 is_digit(char c)
 {
@@ -86,6 +89,18 @@ behind_string(const char *at, const char *end, bool has_escapes)
 	}
 }
 
+/* A statement may have been parsed before the setting was changed. If the end of a string depends on that, all the rest may be a value. */
+static const char *
+behind_plain_string(const char *at, const char *end)
+{
+	const char *behind = behind_string(at, end, !standard_conforming_strings);
+
+	return has_been[!standard_conforming_strings] &&
+				   behind != behind_string(at, end, standard_conforming_strings)
+			   ? end
+			   : behind;
+}
+
 int
 kluster_dollar_tag(const char *at, const char *end)
 {
@@ -128,7 +143,7 @@ behind_word(const char *at, const char *end, KlusterTokenKind *kind)
 	if (next < end && *next == '\'' && (next > at + 1 || strchr("benx", first) != NULL))
 	{
 		*kind = KLUSTER_TOKEN_STRING;
-		return behind_string(next, end, first == 'e' || !standard_conforming_strings);
+		return first == 'e' ? behind_string(next, end, true) : behind_plain_string(next, end);
 	}
 	while (next < end && (is_letter(*next) || is_digit(*next) || *next == '$'))
 		next++;
@@ -148,7 +163,7 @@ behind_token(const char *at, const char *end, KlusterTokenKind *kind)
 		return behind_number(at, end);
 	*kind = KLUSTER_TOKEN_STRING;
 	if (*at == '\'')
-		return behind_string(at, end, !standard_conforming_strings);
+		return behind_plain_string(at, end);
 	if (*at == '$' && kluster_dollar_tag(at, end) > 0)
 		return behind_dollars(at, end, kluster_dollar_tag(at, end));
 	behind = *at == '"' ? behind_quotes(at, end, false) : at + 1;
@@ -163,8 +178,18 @@ kluster_token_at(const char *at, const char *end)
 {
 	KlusterToken token = {.kind = KLUSTER_TOKEN_END, .start = behind_space(at, end)};
 
+	has_been[standard_conforming_strings] = true;
 	token.follows_space = token.start > at;
 	if (token.start < end)
 		token.length = (int) (behind_token(token.start, end, &token.kind) - token.start);
 	return token;
+}
+
+bool
+kluster_may_read_otherwise(const char *text, int location, int length)
+{
+	has_been[standard_conforming_strings] = true;
+	if (!has_been[!standard_conforming_strings] || text == NULL)
+		return false;
+	return (location >= 0 && length > 0 ? memchr(text + location, '\\', length) : strchr(text, '\\')) != NULL;
 }

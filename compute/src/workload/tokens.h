@@ -31,4 +31,7 @@ extern KlusterToken kluster_token_at(const char *at, const char *end);
 /* The length of the $tag$ at `at`; 0: there is none. */
 extern int kluster_dollar_tag(const char *at, const char *end);
 
+/* May the strings of a statement have ended elsewhere when it was parsed? Call it for every statement. */
+extern bool kluster_may_read_otherwise(const char *text, int location, int length);
+
 #endif

@@ -17,6 +17,7 @@
 #include "remote/statements/session_rows.h"
 #include "workload/allowance.h"
 #include "workload/execution.h"
+#include "workload/former_roles.h"
 #include "workload/source.h"
 #include "workload/totals.h"
 #include "workload/tracking.h"
@@ -191,6 +192,15 @@ kluster_track_parsed(const ParseState *parser)
 	(void) mark();
 }
 
+/* Rules can add queries to a statement, or replace it. */
+static bool
+stands_for_statement(const PlannedStmt *planned)
+{
+	return planned->canSetTag ||
+		   (ActivePortal != NULL && ActivePortal->stmts != NIL && linitial(ActivePortal->stmts) == planned &&
+			PortalGetPrimaryStmt(ActivePortal) == NULL);
+}
+
 bool
 kluster_track_start(QueryDesc *query)
 {
@@ -205,8 +215,7 @@ kluster_track_start(QueryDesc *query)
 	/* It has the address of a query that has never run. */
 	if (query == own_query)
 		own_query = NULL;
-	/* Rules can add queries to a statement. */
-	if (!query->plannedstmt->canSetTag || !is_in_portal(query->sourceText))
+	if (!stands_for_statement(query->plannedstmt) || !is_in_portal(query->sourceText))
 		return false;
 	written = kluster_source_of(query->plannedstmt, query->sourceText);
 	kluster_note_begun(&written);
@@ -338,6 +347,8 @@ complete_query(QueryDesc *query, bool is_paused)
 		pause_statement(query, now);
 	else
 		complete_statement(query->estate->es_query_cxt, now);
+	/* set_config() can change the role, like SET ROLE. */
+	kluster_follow_role();
 	/* Its commit has nothing to do. */
 	if (only_reads(query) && !has_remote_transaction() && !TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		close_statement();
@@ -387,11 +398,16 @@ will_end_transaction(const Node *statement)
 bool
 kluster_track_utility(const PlannedStmt *planned, const char *source)
 {
+	bool has_secret_argument;
+
 	if (!planned->canSetTag || !is_in_portal(source))
 		return false;
 	written = kluster_source_of(planned, source);
 	kluster_note_begun(&written);
+	has_secret_argument =
+		IsA(planned->utilityStmt, ExecuteStmt) && kluster_mentions_password(written.start, written.length);
 	name_statement(kluster_find_named_query(planned->utilityStmt, &written));
+	run.identity.form.has_secret |= has_secret_argument;
 	state = RUNNING;
 	utility = nodeTag(planned->utilityStmt);
 	ends_transaction = will_end_transaction(planned->utilityStmt);
@@ -494,6 +510,7 @@ kluster_track_commit(void)
 void
 kluster_track_transaction_end(bool committed)
 {
+	kluster_end_former_roles(committed);
 	if (is_inside || MyBackendType != B_BACKEND)
 		return;
 	/* The abort after the error of a later message is not the end of this statement. */

@@ -181,8 +181,15 @@ get_part(StringInfo part, Relation table, const Subject *subject)
 	table_close(catalog, RowExclusiveLock);
 }
 
+static bool
+is_missing(Relation table, const Subject *subject)
+{
+	return subject->object == RelationGetRelid(table) && !HeapTupleIsValid(statistic_of(subject, false)) &&
+		   !HeapTupleIsValid(statistic_of(subject, true));
+}
+
 void
-kluster_import_statistics(Relation table, StringInfo content)
+kluster_import_statistics(Relation table, StringInfo content, bool only_missing)
 {
 	List *subjects = subjects_of(table);
 	bool is_automatic;
@@ -203,11 +210,15 @@ kluster_import_statistics(Relation table, StringInfo content)
 
 		CHECK_FOR_INTERRUPTS();
 		foreach(cell, subjects)
-			if (strcmp(((Subject *) lfirst(cell))->text, text) == 0)
+			if (strcmp(((Subject *) lfirst(cell))->text, text) == 0 &&
+				(!only_missing || is_missing(table, lfirst(cell))))
 				get_part(part, table, lfirst(cell));
 	}
-	kluster_set_table_size(table, pages, rows);
-	kluster_show_analysis(RelationGetRelid(table), rows, is_automatic);
+	if (!only_missing)
+	{
+		kluster_set_table_size(table, pages, rows);
+		kluster_show_analysis(RelationGetRelid(table), rows, is_automatic);
+	}
 	CacheInvalidateRelcache(table);
 }
 

@@ -14,8 +14,8 @@
 
 extern StringInfo kluster_export_statistics(Relation table, bool is_automatic);
 
-/* Raises an error for values or names that this node cannot read. */
-extern void kluster_import_statistics(Relation table, StringInfo content);
+/* Raises an error for values or names that this node cannot read. `only_missing`: takes only the columns that have no statistics here. */
+extern void kluster_import_statistics(Relation table, StringInfo content, bool only_missing);
 
 /* Does a column or an expression of an index have no statistics? */
 extern bool kluster_has_unanalyzed_index(Relation table);

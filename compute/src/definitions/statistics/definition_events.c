@@ -3,6 +3,9 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
 #include "access/xact.h"
 #include "catalog/index.h"
 #include "catalog/pg_class.h"
@@ -13,6 +16,7 @@
 #include "postmaster/autovacuum.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
+#include "utils/syscache.h"
 
 #include "base/ddl_settings.h"
 #include "definitions/log/ddl_applied.h"
@@ -62,11 +66,24 @@ note_table(Oid relid, AttrNumber column)
 	events->tables = lappend(events->tables, named);
 }
 
+static void
+note_schema(Oid schema)
+{
+	Relation catalog = table_open(RelationRelationId, AccessShareLock);
+	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
+	HeapTuple row;
+
+	while (HeapTupleIsValid(row = systable_getnext(scan)))
+		if (((Form_pg_class) GETSTRUCT(row))->relnamespace == schema)
+			note_table(((Form_pg_class) GETSTRUCT(row))->oid, 0);
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+}
+
 void
 kluster_note_for_statistics(ObjectAccessType access, Oid class, Oid object, int column)
 {
 	MemoryContext caller;
-	ListCell *cell;
 
 	if ((class != RelationRelationId && class != NamespaceRelationId && class != DatabaseRelationId) ||
 		(access != OAT_POST_CREATE && access != OAT_POST_ALTER && access != OAT_DROP) ||
@@ -85,11 +102,25 @@ kluster_note_for_statistics(ObjectAccessType access, Oid class, Oid object, int 
 	else if (class == RelationRelationId)
 		note_table(object, (AttrNumber) column);
 	else if (class == NamespaceRelationId && access == OAT_POST_ALTER)
-		foreach(cell, kluster_sharded_tables_of(object))
-			note_table(lfirst_oid(cell), 0);
+		note_schema(object);
 	else if (class == DatabaseRelationId && access == OAT_DROP)
 		events->database = get_database_name(object);
 	MemoryContextSwitchTo(caller);
+}
+
+/* Are statistics stored that this node lacks? Either it has not loaded them yet, or ALTER TYPE has removed them with the values. */
+static bool
+lacks_stored(const Named *named)
+{
+	bool lacks = named->column == 0
+					 ? kluster_analyzed_rows(named->relid) < 0
+					 : OidIsValid(get_atttype(named->relid, named->column)) &&
+						   !SearchSysCacheExists3(STATRELATTINH, ObjectIdGetDatum(named->relid),
+												  Int16GetDatum(named->column),
+												  BoolGetDatum(get_rel_relkind(named->relid) ==
+															   RELKIND_PARTITIONED_TABLE));
+
+	return lacks && kluster_stored_table(named->before.name).version != 0;
 }
 
 void
@@ -111,11 +142,14 @@ kluster_settle_statistics(void)
 		bool is_renamed =
 			name != named->before.name ||
 			(named->column_name != NULL && get_attnum(named->relid, named->column_name) != named->column);
+		bool is_lost = name != 0 && (is_renamed || named->column != 0) && lacks_stored(named);
 
-		if (is_renamed)
+		if (is_renamed || is_lost)
 			freed = lappend(freed, &named->before);
 		if (name == 0)
 			kluster_forget_activity(MyDatabaseId, named->relid);
+		else if (is_lost)
+			kluster_order_tasks_at_commit(named->relid, KLUSTER_TO_SAMPLE);
 		else if (is_renamed)
 			kluster_order_tasks_at_commit(named->relid, KLUSTER_TO_PUBLISH | check);
 	}

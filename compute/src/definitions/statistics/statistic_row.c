@@ -8,6 +8,7 @@
 #include "libpq/pqformat.h"
 #include "utils/array.h"
 #include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "base/elevation.h"
@@ -68,7 +69,9 @@ get_array(StringInfo in, Oid owner, bool *is_null)
 		return (Datum) 0;
 	element = DatumGetObjectId(get_name(in, F_REGTYPEIN));
 	as_owner = kluster_act_as(owner);
-	array = OidInputFunctionCall(F_ARRAY_IN, kluster_get_bytes(in)->data, element, -1);
+	/* Stored values need not pass the checks of their domain. */
+	array = OidInputFunctionCall(F_ARRAY_IN, kluster_get_bytes(in)->data, getBaseType(element), -1);
+	ARR_ELEMTYPE((ArrayType *) DatumGetPointer(array)) = element;
 	kluster_end_elevation(&as_owner);
 	return array;
 }

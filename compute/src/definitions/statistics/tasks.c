@@ -141,7 +141,7 @@ publish(Relation table, KlusterStoredTable *stored, bool is_automatic)
 
 /* Returns false if this node cannot read them. */
 static bool
-try_import(Relation table, StringInfo content)
+try_import(Relation table, StringInfo content, bool only_missing)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
@@ -151,7 +151,7 @@ try_import(Relation table, StringInfo content)
 	BeginInternalSubTransaction(NULL);
 	PG_TRY();
 	{
-		kluster_import_statistics(table, content);
+		kluster_import_statistics(table, content, only_missing);
 		ReleaseCurrentSubTransaction();
 	}
 	PG_CATCH();
@@ -276,25 +276,30 @@ static bool
 work_on(Relation table, int tasks)
 {
 	KlusterStoredTable stored = kluster_stored_table(kluster_name_hash_of(RelationGetRelid(table)));
+	bool publishes = (tasks & KLUSTER_TO_PUBLISH) != 0 && table->rd_rel->reltuples >= 0;
 
-	if ((tasks & KLUSTER_TO_PUBLISH) != 0 && table->rd_rel->reltuples >= 0)
-		publish(table, &stored, false);
-	else if (stored.version != 0 && stored.version != own_version(RelationGetRelid(table)))
+	/* Also before a publication, because another node may have analyzed other columns. */
+	if (stored.version != 0 && stored.version != own_version(RelationGetRelid(table)))
 	{
 		StringInfo content = kluster_stored_content(&stored);
 
 		if (content == NULL)
 			return false;
 		content = kluster_unseal(content);
-		if (content != NULL && try_import(table, content))
+		if (content != NULL && try_import(table, content, publishes))
 		{
 			refresh_table();
-			note_statistics(table, stored.changes);
+			if (!publishes)
+				note_statistics(table, stored.changes);
 		}
-		else
+		else if (!publishes)
 			tasks |= KLUSTER_TO_CHECK;
 		set_own_version(RelationGetRelid(table), stored.version);
 	}
+	if (publishes)
+		publish(table, &stored, false);
+	if ((tasks & KLUSTER_TO_SAMPLE) != 0 && stored.version == 0 && managed_tables(table) != NIL)
+		return take_sample(table, stored.version, stored.name);
 	if ((tasks & KLUSTER_TO_CHECK) == 0 || !autovacuum_start_daemon || !needs_sample(table, &stored))
 		return true;
 	return take_sample(table, stored.version, stored.name);
