@@ -190,3 +190,9 @@ select min(c), max(c) from t where c between '00:00:00.4' and '00:00:02.6'
 select min(at), max(at) from t where at between '2024-01-01 00:00:00.4' and '2024-01-01 00:00:02.6'
 select min(day), max(day) from t where day between timestamp '2024-01-01 01:00' and timestamp '2024-01-03 23:59:59.7'
 select min(n), max(n) from t where n between 0.04 and 2.96
+
+-- case: extremes-of-groups-beside-nulls
+create table t(id int primary key, g int, s int, p text); create index on t (g, s); insert into t select i, i % 3, nullif(i % 11, 3), repeat('x', 200) from generate_series(1, 1500) i; analyze t
+select g, min(s) from t where s < 4 or s is null group by g
+select g, min(s), max(s) from t where s is distinct from 0 group by g
+select g from t where s is distinct from 0 group by g having min(s) = 1

@@ -125,6 +125,15 @@ replica_for(uint32 shard)
 	return NULL;
 }
 
+/* Can it find the rows that it locks later outside of the transaction? */
+static bool
+has_committed_candidates(const KlusterScan *scan)
+{
+	return !IsolationUsesXactSnapshot() && list_length(scan->relids) == 1 &&
+		   !kluster_is_changed_before(linitial_oid(scan->relids),
+									  scan->node->ss.ps.state->es_snapshot->curcid);
+}
+
 static KlusterConnection *
 connection_of(KlusterScan *scan, KlusterAccess access)
 {
@@ -133,7 +142,7 @@ connection_of(KlusterScan *scan, KlusterAccess access)
 	KlusterConnection *replica;
 
 	/* Scans that lock need the newest rows, and their statements skip those that they have changed. */
-	if (access == KLUSTER_READ && scan->candidates == NULL &&
+	if (access == KLUSTER_READ && (scan->candidates == NULL || has_committed_candidates(scan)) &&
 		kluster_must_read_outside(scan->relids, estate->es_snapshot->curcid))
 		return kluster_ddl_connection(shard);
 	if (kluster_consistent_reads != KLUSTER_CONSISTENT_OFF && !scan->has_query_begun &&

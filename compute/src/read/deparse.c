@@ -211,6 +211,16 @@ sorts_by_long_value(const KlusterSelect *select)
 	return false;
 }
 
+static bool
+has_array_column(Node *node, void *context)
+{
+	if (node != NULL && IsA(node, RestrictInfo))
+		node = (Node *) ((RestrictInfo *) node)->clause;
+	if (node != NULL && IsA(node, Var))
+		return type_is_array_domain(((Var *) node)->vartype);
+	return expression_tree_walker(node, has_array_column, context);
+}
+
 /*
  * MySQL fails if a row does not fit into the sort buffer. It has the whole keys there, also those of groups, and JSON
  * values. Only as much of the buffer is allocated as the rows need. Sorts by text are common, so they get less.
@@ -218,11 +228,9 @@ sorts_by_long_value(const KlusterSelect *select)
 static const char *
 buffer_hint(const KlusterSelect *select)
 {
-	ListCell *cell;
-
-	foreach(cell, select->pathkeys == NIL ? NIL : select->targets)
-		if (type_is_array_domain(exprType(lfirst(cell))))
-			return "SET_VAR(sort_buffer_size = 256M) ";
+	if ((select->pathkeys != NIL || select->groups != NIL) &&
+		has_array_column((Node *) list_make3(select->targets, select->where, select->having), NULL))
+		return "SET_VAR(sort_buffer_size = 256M) ";
 	return sorts_by_long_value(select) ? "SET_VAR(sort_buffer_size = 32M) " : "";
 }
 
@@ -240,7 +248,9 @@ void
 kluster_deparse_select(KlusterDeparse *deparse, const KlusterSelect *select)
 {
 	StringInfo sql = &deparse->out->sql;
+	const KlusterSelect *outer = deparse->select;
 
+	deparse->select = select;
 	deparse->groups = select->groups;
 	appendStringInfoString(sql, select_keyword(select));
 	if (kluster_groups_by_sorting(deparse, select))
@@ -265,4 +275,5 @@ kluster_deparse_select(KlusterDeparse *deparse, const KlusterSelect *select)
 		deparse_limit(deparse, select->limit);
 	if (select->locking != NULL)
 		appendStringInfoString(sql, select->locking);
+	deparse->select = outer;
 }

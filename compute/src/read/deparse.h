@@ -21,6 +21,7 @@ typedef struct KlusterDeparse
 	const List *groups; /* while the results of groups are written: their expressions */
 	const struct KlusterUnit
 		*unit; /* the partitions that it reads for partitioned tables; NULL: it has none */
+	const struct KlusterSelect *select; /* that is being written; NULL: none */
 } KlusterDeparse;
 
 typedef struct KlusterStoredColumn

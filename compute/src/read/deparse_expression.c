@@ -5,6 +5,7 @@
 #include "postgres.h"
 
 #include "access/sysattr.h"
+#include "catalog/pg_type.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
@@ -15,6 +16,7 @@
 
 #include "read/deparse.h"
 #include "base/quote.h"
+#include "read/expressions/extremes.h"
 #include "read/expressions/precision.h"
 #include "read/expressions/subquery.h"
 #include "read/shippable.h"
@@ -183,9 +185,39 @@ boolean_test(BoolTestType type)
 	return NULL;
 }
 
+/* Can it be written with nothing but NULL as its values? Casts that lose nothing are not written. */
+static bool
+may_lack_type(Relids own, Node *node)
+{
+	List *values = NIL;
+	const ListCell *cell;
+
+	if (IsA(node, Const))
+		return ((Const *) node)->constisnull;
+	if (kluster_is_parameter(own, (Expr *) node))
+		return true;
+	if (IsA(node, FuncExpr))
+		values = ((FuncExpr *) node)->args;
+	else if (IsA(node, RelabelType))
+		values = list_make1(((RelabelType *) node)->arg);
+	else if (IsA(node, CoalesceExpr))
+		values = ((CoalesceExpr *) node)->args;
+	else if (IsA(node, CaseExpr))
+	{
+		values = list_make1(((CaseExpr *) node)->defresult);
+		foreach(cell, ((CaseExpr *) node)->args)
+			values = lappend(values, lfirst_node(CaseWhen, cell)->result);
+	}
+	foreach(cell, values)
+		if (!may_lack_type(own, lfirst(cell)))
+			return false;
+	return values != NIL;
+}
+
 static void
 deparse_case(KlusterDeparse *deparse, CaseExpr *choice)
 {
+	Oid type = getBaseType(choice->casetype);
 	ListCell *cell;
 
 	appendStringInfoString(sql_of(deparse), "(CASE");
@@ -198,6 +230,10 @@ deparse_case(KlusterDeparse *deparse, CaseExpr *choice)
 		appendStringInfoString(sql_of(deparse), " THEN ");
 		kluster_deparse_expression(deparse, when->result);
 	}
+	/* Without a number among its results, MySQL would compute with doubles around it. */
+	if (!OidIsValid(deparse->table) && (type == NUMERICOID || isfinite(kluster_most_of(type))) &&
+		may_lack_type(deparse->own, (Node *) choice))
+		appendStringInfoString(sql_of(deparse), " WHEN FALSE THEN 0");
 	appendStringInfoString(sql_of(deparse), " ELSE ");
 	kluster_deparse_expression(deparse, choice->defresult);
 	appendStringInfoString(sql_of(deparse), " END)");
@@ -264,33 +300,6 @@ is_integer(Node *node)
 		   function == F_NUMERIC_INT4 || function == F_NUMERIC_INT8;
 }
 
-/* Can it be written with nothing but NULL as its values? Casts that lose nothing are not written. */
-static bool
-may_lack_type(Relids own, Node *node)
-{
-	List *values = NIL;
-	const ListCell *cell;
-
-	if (IsA(node, Const))
-		return ((Const *) node)->constisnull;
-	if (kluster_is_parameter(own, (Expr *) node))
-		return true;
-	if (IsA(node, FuncExpr))
-		values = ((FuncExpr *) node)->args;
-	else if (IsA(node, CoalesceExpr))
-		values = ((CoalesceExpr *) node)->args;
-	else if (IsA(node, CaseExpr))
-	{
-		values = list_make1(((CaseExpr *) node)->defresult);
-		foreach(cell, ((CaseExpr *) node)->args)
-			values = lappend(values, lfirst_node(CaseWhen, cell)->result);
-	}
-	foreach(cell, values)
-		if (!may_lack_type(own, lfirst(cell)))
-			return false;
-	return values != NIL;
-}
-
 /* MySQL sums integers as decimals, which never overflow. And it takes NULL for a double, which would make the result inexact. */
 static const char *
 with_integer_operands(const KlusterDeparse *deparse, const KlusterTerm *term)
@@ -322,6 +331,8 @@ deparse_by_pattern(KlusterDeparse *deparse, Expr *expression)
 	if (OidIsValid(deparse->table) || IsA(expression, BoolExpr) || kluster_is_plain(expression) ||
 		!kluster_term(&scope, expression, &term) || term.pattern == NULL)
 		return false;
+	if (IsA(expression, Aggref))
+		term.pattern = kluster_exact_aggregate(deparse, (Aggref *) expression, term.pattern);
 	deparse->out->may_fail |= term.may_fail;
 	kluster_deparse_term(deparse, with_integer_operands(deparse, &term), term.operands);
 	return true;

@@ -224,9 +224,10 @@ deparse_operation(KlusterDeparse *deparse, OpExpr *operation)
 	else if (is_order && is_value(deparse, other))
 	{
 		appendStringInfoChar(&deparse->out->sql, '(');
-		deparse_bound(deparse, column, (symbol[0] == '<') == (side == 0), other);
-		appendStringInfoString(&deparse->out->sql, " AND ");
+		/* First, because only this form raises the error of a value also where the column is NULL. */
 		kluster_deparse_operation(deparse, operation);
+		appendStringInfoString(&deparse->out->sql, " AND ");
+		deparse_bound(deparse, column, (symbol[0] == '<') == (side == 0), other);
 		appendStringInfoChar(&deparse->out->sql, ')');
 	}
 	else

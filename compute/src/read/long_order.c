@@ -68,16 +68,33 @@ struct KlusterLongOrder
 	Progress now;
 };
 
+/* Equal values must have equal texts. But there is -0, and the branches of a CASE differ in their digits. */
+static const char *
+uniform_text(const Expr *key)
+{
+	switch (getBaseType(exprType((const Node *) key)))
+	{
+		case FLOAT4OID:
+		case FLOAT8OID:
+		case NUMERICOID:
+			return "CONCAT(? + 0)";
+		case DATEOID:
+		case TIMESTAMPOID:
+		case TIMESTAMPTZOID:
+			return "CONCAT(CAST(? AS DATETIME(6)))";
+		case TIMEOID:
+			return "CONCAT(CAST(? AS TIME(6)))";
+		default:
+			return "CONCAT(?)";
+	}
+}
+
 static void
 deparse_parts(KlusterDeparse *deparse, Expr *key, bool is_descending)
 {
 	int longest = kluster_longest_of(deparse, key);
 	int beginning = longest - KLUSTER_STAND_IN_END;
-	Oid type = getBaseType(exprType((Node *) key));
-	/* The sum makes -0 equal to 0. */
-	const char *sorted = longest > 0							  ? psprintf("LEFT(?, %d)", beginning)
-						 : type == FLOAT4OID || type == FLOAT8OID ? "CONCAT(? + 0)"
-																  : "CONCAT(?)";
+	const char *sorted = longest > 0 ? psprintf("LEFT(?, %d)", beginning) : uniform_text(key);
 
 	kluster_deparse_pattern(deparse, psprintf("'%c', IFNULL(HEX(%s), '-'), ','", SORTED, sorted), key);
 	if (longest > 0)

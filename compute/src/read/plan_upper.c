@@ -14,7 +14,6 @@
 
 #include "base/compat.h"
 #include "read/expressions/grouping.h"
-#include "read/expressions/precision.h"
 #include "read/expressions/risk.h"
 #include "read/joins/sent_join.h"
 #include "read/partitions/combine.h"
@@ -88,7 +87,6 @@ grouped(PlannerInfo *root, RelOptInfo *input, const KlusterGrouping *grouping)
 			return NULL;
 	return lacks_part((Node *) grouping->target->exprs, info) ||
 				   lacks_part((Node *) grouping->having, info) || info->targets == NIL ||
-				   kluster_rounds_extremes(info->own, info->targets, below->remote) ||
 				   kluster_risk_in(root, info->own, (Node *) info->targets) >= KLUSTER_UNCAUGHT_ERROR
 			   ? NULL
 			   : info;

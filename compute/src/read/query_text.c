@@ -12,6 +12,7 @@
 
 #include "read/expressions/attempt.h"
 #include "read/expressions/precision.h"
+#include "read/expressions/term.h"
 #include "read/indexes/bound.h"
 #include "read/indexes/search.h"
 #include "read/query_text.h"
@@ -22,6 +23,7 @@ kluster_text_init(KlusterText *text)
 {
 	memset(text, 0, sizeof(*text));
 	initStringInfo(&text->sql);
+	text->terms_in_utc = kluster_terms_in_utc;
 }
 
 void
@@ -59,7 +61,8 @@ kluster_text_node(const KlusterText *text)
 {
 	return list_concat(list_make5(makeString(pstrdup(text->sql.data)), text->offsets, text->holes,
 								  text->types, text->typmods),
-					   list_make3(text->lengths, text->searches, text->risks));
+					   list_make4(text->lengths, text->searches, text->risks,
+								  makeBoolean(text->terms_in_utc != kluster_terms_in_utc)));
 }
 
 static List *
@@ -112,6 +115,7 @@ kluster_query_begin(List *node, List *expressions, PlanState *parent)
 						kluster_begin_search(list_nth(searches_of(node), list_length(query->searches))));
 	}
 	query->risks = list_nth(node, 7);
+	query->counts_on_utc = boolVal(list_nth(node, 8));
 	query->values = palloc(sizeof(NullableDatum) * (query->count + 1));
 	query->states = ExecInitExprList(expressions, parent);
 	initStringInfo(&query->filled);
@@ -214,6 +218,8 @@ kluster_query_fill(KlusterQuery *query, ExprContext *context)
 	int done = 0;
 	int searches = 0;
 
+	if (query->counts_on_utc)
+		kluster_require_utc();
 	if (query->count == 0)
 		return query->sql;
 	caller = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);

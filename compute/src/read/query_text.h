@@ -43,7 +43,8 @@ typedef struct KlusterText
 	List *risks;		   /* integers: KlusterRisk; none where an error is raised at once */
 	bool fails_at_once;	   /* while values are written whose errors do not wait */
 	int longest; /* above 0 while columns are written as they are stored, and values as stand-ins of this length */
-	bool may_fail; /* it computes something that fails for some rows, as by an overflow */
+	bool may_fail;		 /* it computes something that fails for some rows, as by an overflow */
+	uint64 terms_in_utc; /* kluster_terms_in_utc at its begin */
 } KlusterText;
 
 extern void kluster_text_init(KlusterText *text);
@@ -66,6 +67,7 @@ typedef struct KlusterQuery
 	KlusterHole *holes;
 	KlusterCodec **codecs;
 	const List *risks;
+	bool counts_on_utc;
 	List *searches; /* KlusterSearch */
 	List *states;	/* ExprStates */
 	StringInfoData filled;

@@ -6,6 +6,7 @@
 #include <math.h>
 
 #include "access/htup_details.h"
+#include "access/transam.h"
 #include "catalog/pg_type.h"
 #include "common/shortest_dec.h"
 #include "miscadmin.h"
@@ -19,6 +20,7 @@
 #include "utils/numeric.h"
 #include "utils/syscache.h"
 #include "utils/timestamp.h"
+#include "utils/typcache.h"
 #include "utils/uuid.h"
 
 #include "base/compat.h"
@@ -359,6 +361,22 @@ append_output(StringInfo out, char *text)
 	pfree(text);
 }
 
+/* A type of an extension may round its numbers, as seg does. Those of varying length are trusted, because reading them back is slow. */
+static void
+require_exact_text(KlusterCodec *codec, Datum value, char *text)
+{
+	TypeCacheEntry *type = lookup_type_cache(codec->mapped.type, TYPECACHE_EQ_OPR_FINFO);
+
+	if (type->typlen > 0 && OidIsValid(type->eq_opr) &&
+		!DatumGetBool(FunctionCall2Coll(&type->eq_opr_finfo, type->typcollation, value,
+										kluster_stable_input(codec, text))))
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("shards cannot store this value of type %s", format_type_be(codec->mapped.type)),
+				 errdetail("They store its text \"%s\", which stands for another value.", text),
+				 errhint("Cast the value to text and back to round it.")));
+}
+
 /* Functions make some values whose text PostgreSQL refuses, such as a negative radius. Their rows could never be read. */
 static char *
 readable_output(KlusterCodec *codec, Datum value)
@@ -369,6 +387,8 @@ readable_output(KlusterCodec *codec, Datum value)
 	if (type == CIRCLEOID || type == JSONPATHOID || type == TIMETZOID ||
 		(type == INTERVALOID && DatumGetIntervalP(value)->time == PG_INT64_MIN))
 		(void) kluster_stable_input(codec, text);
+	else if (type >= FirstNormalObjectId && codec->mapped.form == KLUSTER_OPAQUE)
+		require_exact_text(codec, value, text);
 	return text;
 }
 

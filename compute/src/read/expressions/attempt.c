@@ -152,6 +152,15 @@ may_begin_subtransaction(const EState *estate)
 	return !IsInParallelMode() && (is_before_first_change || !kluster_is_changing_rows());
 }
 
+/* With another user or level of settings, the error has left a function or another query, which only a rollback ends. */
+static bool
+is_back_in(KlusterSurroundings before)
+{
+	KlusterSurroundings now = kluster_surroundings();
+
+	return now.user == before.user && now.context == before.context && now.level == before.level;
+}
+
 ErrorData *
 kluster_attempt_value(ExprState *state, ExprContext *context, KlusterRisk risk, NullableDatum *value)
 {
@@ -163,7 +172,7 @@ kluster_attempt_value(ExprState *state, ExprContext *context, KlusterRisk risk, 
 	volatile bool has_subtransaction =
 		risk == KLUSTER_ERROR_IN_CODE && may_begin_subtransaction(context->ecxt_estate);
 	ErrorData *volatile error = NULL;
-	volatile int level;
+	volatile KlusterSurroundings before;
 
 	if ((risk != KLUSTER_CLEAN_ERROR && !has_subtransaction) ||
 		watch_subqueries((Node *) state->expr, &attempt))
@@ -171,7 +180,7 @@ kluster_attempt_value(ExprState *state, ExprContext *context, KlusterRisk risk, 
 		value->value = ExecEvalExpr(state, context, &value->isnull);
 		return NULL;
 	}
-	level = kluster_surroundings().level;
+	before = kluster_surroundings();
 	if (has_subtransaction)
 		BeginInternalSubTransaction(NULL);
 	MemoryContextSwitchTo(memory);
@@ -195,9 +204,7 @@ kluster_attempt_value(ExprState *state, ExprContext *context, KlusterRisk risk, 
 	MemoryContextSwitchTo(memory);
 	CurrentResourceOwner = owner;
 	context->ecxt_estate->es_direction = direction;
-	/* With another level of settings, the error has left work for another query or role, which only a rollback ends. */
-	if (error != NULL &&
-		(!can_wait(error->sqlerrcode, has_subtransaction) || kluster_surroundings().level != level))
+	if (error != NULL && (!can_wait(error->sqlerrcode, has_subtransaction) || !is_back_in(before)))
 		ReThrowError(error);
 	return error;
 }

@@ -34,7 +34,10 @@ static const Oid total_functions[] = {
 	F_SATISFIES_HASH_PARTITION,
 };
 
-/* Comparisons in C count too. They fail for a wrong pattern, which is usually the same for all rows. */
+/*
+ * Comparisons in C count too. They fail for a wrong pattern, which is usually the same for all rows. The tests of privileges only look
+ * like comparisons.
+ */
 static bool
 is_total(const FormData_pg_proc *function, bool is_compiled)
 {
@@ -42,7 +45,21 @@ is_total(const FormData_pg_proc *function, bool is_compiled)
 		if (function->oid == total_functions[i])
 			return true;
 	return function->proleakproof ||
-		   (is_compiled && function->prorettype == BOOLOID && function->pronargs == 2);
+		   (is_compiled && function->prorettype == BOOLOID && function->pronargs == 2 &&
+			strstr(NameStr(function->proname), "has_") == NULL);
+}
+
+/* Functions that make a value of any type run the checks of domains. Those that make JSON of any type run casts. XML can come from queries. */
+static bool
+runs_code_of_types(const FormData_pg_proc *function)
+{
+	Oid result = function->prorettype;
+	Oid general = (result == JSONOID || result == JSONBOID) && function->pronargs > 0
+					  ? function->proargtypes.values[0]
+					  : result;
+
+	return result == XMLOID || (function->provolatile != PROVOLATILE_IMMUTABLE &&
+								(IsPolymorphicType(general) || general == RECORDOID || general == ANYOID));
 }
 
 static bool
@@ -58,8 +75,7 @@ note_function(Oid id, void *context)
 	function = (Form_pg_proc) GETSTRUCT(tuple);
 	is_compiled = (function->prolang == INTERNALlanguageId || function->prolang == ClanguageId) &&
 				  (id < FirstNormalObjectId || function->provolatile == PROVOLATILE_IMMUTABLE) &&
-				  id != F_DOMAIN_IN && id != F_ARRAY_IN && id != F_RECORD_IN &&
-				  function->prorettype != XMLOID;
+				  !runs_code_of_types(function);
 	effects->is_volatile |= function->provolatile == PROVOLATILE_VOLATILE;
 	effects->runs_code |= !is_compiled;
 	effects->may_fail |= !is_total(function, is_compiled);

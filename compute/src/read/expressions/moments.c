@@ -35,6 +35,8 @@
 
 static bool plans_count_on_utc = false;
 
+uint64 kluster_terms_in_utc = 0;
+
 static bool
 is_utc(void)
 {
@@ -49,7 +51,18 @@ count_on_utc(void)
 	if (!is_utc())
 		return false;
 	plans_count_on_utc = true;
+	kluster_terms_in_utc++;
 	return true;
+}
+
+void
+kluster_require_utc(void)
+{
+	if (!is_utc())
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("cannot read this query in another time zone than UTC, in which it began"),
+						errdetail("A shard computes its dates for UTC."),
+						errhint("Set the time zone before the query, or before its cursor is opened.")));
 }
 
 void

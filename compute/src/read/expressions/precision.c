@@ -6,8 +6,6 @@
 #include "datatype/timestamp.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
-#include "optimizer/restrictinfo.h"
-#include "utils/lsyscache.h"
 
 #include "read/expressions/precision.h"
 #include "types/value.h"
@@ -68,30 +66,13 @@ kluster_equality_pattern(Relids own, Expr *side, Expr *other)
 					stored.form == KLUSTER_TIME ? "TIME'25:00:00'" : "TIMESTAMP'0000-06-01 00:00:00'");
 }
 
-static bool
-has_finer_value(Node *node, void *own)
+bool
+kluster_has_finer_value(Node *node, void *own)
 {
 	const List *sides = node != NULL && IsA(node, OpExpr) ? ((OpExpr *) node)->args : NIL;
 
 	for (int i = 0; list_length(sides) == 2 && i < 2; i++)
 		if (strcmp(kluster_equality_pattern(own, list_nth(sides, i), list_nth(sides, 1 - i)), "$1") != 0)
 			return true;
-	return expression_tree_walker(node, has_finer_value, own);
-}
-
-bool
-kluster_rounds_extremes(Relids own, const List *targets, List *conditions)
-{
-	const ListCell *cell;
-
-	/* With a count or a sum beside them, MySQL reads the rows. */
-	foreach(cell, targets)
-	{
-		const Aggref *aggregate = (Aggref *) lfirst_node(TargetEntry, cell)->expr;
-
-		if (!IsA(aggregate, Aggref) || (strcmp(get_func_name(aggregate->aggfnoid), "min") != 0 &&
-										strcmp(get_func_name(aggregate->aggfnoid), "max") != 0))
-			return false;
-	}
-	return has_finer_value((Node *) extract_actual_clauses(conditions, false), own);
+	return expression_tree_walker(node, kluster_has_finer_value, own);
 }

@@ -19,7 +19,7 @@ extern bool kluster_has_fraction(KlusterForm form);
 /* The pattern (term.h) for one side of an equality. */
 extern const char *kluster_equality_pattern(Relids own, Expr *side, Expr *other);
 
-/* Could MySQL take these aggregates from an index, between bounds that it has rounded? `conditions`: RestrictInfos. */
-extern bool kluster_rounds_extremes(Relids own, const List *targets, List *conditions);
+/* Does an expression compare a column with such a value? `own`: Relids. */
+extern bool kluster_has_finer_value(Node *node, void *own);
 
 #endif

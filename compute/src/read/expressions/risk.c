@@ -9,11 +9,13 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "parser/parsetree.h"
+#include "tcop/pquery.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "read/expressions/expression_effects.h"
 #include "read/expressions/risk.h"
+#include "read/row_lock.h"
 #include "read/shippable.h"
 
 typedef struct Survey
@@ -101,6 +103,8 @@ note_subquery(Survey *survey, const SubPlan *call)
 	survey->depth = 0;
 	survey->is_in_subquery = true;
 	note_query(survey, survey->root->parse);
+	/* The planner has moved the columns of UNION ALL there. */
+	(void) note_node((Node *) survey->root->append_rel_list, survey);
 	survey->root = outer.root;
 	survey->depth = outer.depth;
 	survey->is_in_subquery = outer.is_in_subquery;
@@ -267,6 +271,14 @@ kluster_is_index_search(PlannerInfo *root, Relids own, Expr *condition)
 	return false;
 }
 
+bool
+kluster_would_delay_cursor(PlannerInfo *root, Relids own, Expr *condition)
+{
+	return kluster_plans_cursor && root->glob->subplans != NIL && ActivePortal != NULL &&
+		   ActivePortal->commandTag == CMDTAG_DECLARE_CURSOR &&
+		   kluster_risk_in(root, own, (Node *) condition) == KLUSTER_EFFECT;
+}
+
 /* PostgreSQL does not promise an order of conditions. So one may fail by a value that it needs for every row. */
 bool
 kluster_may_compute_early(PlannerInfo *root, Relids own, Expr *condition)
@@ -277,6 +289,8 @@ kluster_may_compute_early(PlannerInfo *root, Relids own, Expr *condition)
 	if (root->glob->subplans == NIL)
 		return true;
 	(void) note_values((Node *) condition, &values);
+	if (kluster_would_delay_cursor(root, own, condition))
+		return false;
 	return (values.risk < KLUSTER_EFFECT && values.optional_risk < KLUSTER_UNCAUGHT_ERROR) ||
 		   kluster_is_index_search(root, own, condition);
 }

@@ -30,6 +30,9 @@ extern KlusterRisk kluster_risk_in(PlannerInfo *root, Relids own, Node *expressi
 /* Does the condition compare a column of an index with a value? */
 extern bool kluster_is_index_search(PlannerInfo *root, Relids own, Expr *condition);
 
+/* The scan of DECLARE must start at once to keep its rows, but an effect must wait for the first FETCH. */
+extern bool kluster_would_delay_cursor(PlannerInfo *root, Relids own, Expr *condition);
+
 /* May the values of a condition be computed before it is known whether a row needs them? */
 extern bool kluster_may_compute_early(PlannerInfo *root, Relids own, Expr *condition);
 

@@ -115,6 +115,10 @@ extern bool kluster_compare_moments(const KlusterScope *scope, const char *symbo
 /* Call it when the time zone of the session is set. Plans that count on UTC are made again. */
 extern void kluster_note_time_zone(void);
 
+/* Grows with each term that counts on UTC. A running query cannot be planned again, so its statements check the zone. */
+extern uint64 kluster_terms_in_utc;
+extern void kluster_require_utc(void);
+
 /* strings.c */
 extern bool
 kluster_string_function_term(const KlusterScope *scope, Oid function, List *arguments, KlusterTerm *term);

@@ -15,6 +15,7 @@
 #include "utils/lsyscache.h"
 #include "utils/selfuncs.h"
 
+#include "read/expressions/risk.h"
 #include "read/indexes/bound.h"
 #include "read/indexes/index_use.h"
 #include "read/relation.h"
@@ -137,7 +138,8 @@ add_keys(PlannerInfo *root, KlusterUse *use, Conditions *conditions, const Index
 		key->condition = derived->clause;
 		key->parts = IsA(derived->clause, RowCompareExpr) ? clause->indexcols : list_make1_int(part);
 		key->origin = clause->rinfo;
-		if (!choose_form(index, key, is_checked))
+		if (!choose_form(index, key, is_checked) ||
+			kluster_would_delay_cursor(root, index->info.rel->relids, key->condition))
 			continue;
 		use->keys = lappend(use->keys, key);
 		use->outer = bms_add_members(use->outer, clause->rinfo->clause_relids);

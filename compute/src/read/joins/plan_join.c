@@ -33,6 +33,9 @@
 /* Another pair of sides gets new paths, one for each partition, only if it is so many times cheaper. */
 #define LEAST_GAIN 1.01
 
+/* MySQL joins at most 61 tables, and a lookup adds one for its keys. */
+#define MOST_TABLES 60
+
 static bool
 is_deliverable(PlannerInfo *root, RelOptInfo *rel)
 {
@@ -255,12 +258,24 @@ add_join_path(PlannerInfo *root, RelOptInfo *join, List *pathkeys)
 	add_path(join, kluster_sent_path(root, join, path));
 }
 
+/* Since PostgreSQL 16, outer joins have numbers among those of the tables. */
+static int
+tables_in(PlannerInfo *root, const RelOptInfo *join)
+{
+	int count = 0;
+
+	for (int table = -1; (table = bms_next_member(join->relids, table)) >= 0;)
+		count += root->simple_rel_array[table] != NULL;
+	return count;
+}
+
 static bool
 may_send(PlannerInfo *root, RelOptInfo *join, const KlusterRel *sides)
 {
 	return (sides->type == JOIN_INNER || sides->type == JOIN_LEFT || is_test(sides->type)) &&
 		   bms_is_empty(join->lateral_relids) && root->parse->commandType == CMD_SELECT &&
-		   root->rowMarks == NIL && is_deliverable(root, sides->outer) && is_deliverable(root, sides->inner);
+		   root->rowMarks == NIL && tables_in(root, join) <= MOST_TABLES &&
+		   is_deliverable(root, sides->outer) && is_deliverable(root, sides->inner);
 }
 
 /* The first pair of sides gives the text, and the best one the costs. */

@@ -361,7 +361,8 @@ prepare_inputs(KlusterRowBuffer *buffer)
 	buffer->no_projection = ExecBuildProjectionInfo(NIL, node->ps_ExprContext, empty, NULL, NULL);
 	if (buffer->kind != KLUSTER_BEFORE_FILTER)
 		return;
-	buffer->early_filter = ExecInitQual(early_conditions(node), NULL);
+	/* Only with its node does the whole row of a subquery lack the columns that are there for sorting. */
+	buffer->early_filter = ExecInitQual(early_conditions(node), node);
 	/* The first partner of a row may not be the one that passes the filter. */
 	if (has_join_filter(node))
 		((JoinState *) node)->single_match = false;

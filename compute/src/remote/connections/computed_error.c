@@ -94,7 +94,12 @@ number_of(const ErrorData *error)
 		if (postponed[i] != NULL && postponed[i]->sqlerrcode == error->sqlerrcode &&
 			is_same_text(postponed[i]->message, error->message) &&
 			is_same_text(postponed[i]->detail, error->detail) &&
-			is_same_text(postponed[i]->hint, error->hint))
+			is_same_text(postponed[i]->hint, error->hint) &&
+			is_same_text(postponed[i]->schema_name, error->schema_name) &&
+			is_same_text(postponed[i]->table_name, error->table_name) &&
+			is_same_text(postponed[i]->column_name, error->column_name) &&
+			is_same_text(postponed[i]->datatype_name, error->datatype_name) &&
+			is_same_text(postponed[i]->constraint_name, error->constraint_name))
 			return i;
 	caller = MemoryContextSwitchTo(TopMemoryContext);
 	copy = palloc(sizeof(ErrorData));
@@ -103,6 +108,8 @@ number_of(const ErrorData *error)
 						.detail = copy_of(error->detail),
 						.hint = copy_of(error->hint),
 						.schema_name = copy_of(error->schema_name),
+						.table_name = copy_of(error->table_name),
+						.column_name = copy_of(error->column_name),
 						.datatype_name = copy_of(error->datatype_name),
 						.constraint_name = copy_of(error->constraint_name),
 						.elevel = ERROR};
