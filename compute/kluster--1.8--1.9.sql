@@ -4,7 +4,33 @@ CREATE FUNCTION kluster.listed_kind(relation oid, kind "char") RETURNS "char"
 	AS 'MODULE_PATHNAME', 'kluster_listed_kind' LANGUAGE C STRICT STABLE PARALLEL SAFE;
 GRANT EXECUTE ON FUNCTION kluster.listed_kind(oid, "char") TO PUBLIC;
 COMMENT ON FUNCTION kluster.listed_kind(oid, "char") IS
-	'What lists of tables read as pg_class.relkind: they have a distributed table, and none of its partitions.';
+	'What lists of tables read as pg_class.relkind: a distributed table is an ordinary one.';
+
+CREATE FUNCTION kluster.listed_children(relation oid, has_children boolean) RETURNS boolean
+	AS 'MODULE_PATHNAME', 'kluster_listed_children' LANGUAGE C STRICT STABLE PARALLEL SAFE;
+CREATE FUNCTION kluster.is_listed(classid oid, objid oid, wished_parts integer, names text) RETURNS boolean
+	AS 'MODULE_PATHNAME', 'kluster_is_listed' LANGUAGE C STRICT STABLE PARALLEL SAFE;
+GRANT EXECUTE ON FUNCTION kluster.listed_children(oid, boolean), kluster.is_listed(oid, oid, integer, text) TO PUBLIC;
+COMMENT ON FUNCTION kluster.listed_children(oid, boolean) IS 'What lists of tables read as pg_class.relhassubclass.';
+COMMENT ON FUNCTION kluster.is_listed(oid, oid, integer, text) IS 'Keeps generated partitions and the tables of the extension out of lists.';
+
+CREATE FUNCTION kluster.dumped_bounds(relation oid, bounds text) RETURNS text
+	AS 'MODULE_PATHNAME', 'kluster_dumped_bounds' LANGUAGE C STRICT STABLE;
+CREATE FUNCTION kluster.dumped_parameters(relation oid, parameters text[]) RETURNS text[]
+	AS 'MODULE_PATHNAME', 'kluster_dumped_parameters' LANGUAGE C STRICT STABLE;
+GRANT EXECUTE ON FUNCTION kluster.dumped_bounds(oid, text), kluster.dumped_parameters(oid, text[]) TO PUBLIC;
+COMMENT ON FUNCTION kluster.dumped_bounds(oid, text) IS 'What pg_dump reads as the bounds of a partition: a comment marks a generated one.';
+COMMENT ON FUNCTION kluster.dumped_parameters(oid, text[]) IS 'What pg_dump reads as pg_class.reloptions: those that can be restored.';
+
+CREATE FUNCTION kluster.shown_address(classid oid, objid oid, objsubid integer,
+	OUT type text, OUT object_names text[], OUT object_args text[])
+	AS 'MODULE_PATHNAME', 'kluster_shown_address' LANGUAGE C STRICT STABLE PARALLEL SAFE;
+CREATE FUNCTION kluster.shown_object(type text, object_names text[], object_args text[],
+	OUT classid oid, OUT objid oid, OUT objsubid integer)
+	AS 'MODULE_PATHNAME', 'kluster_shown_object' LANGUAGE C STRICT STABLE PARALLEL SAFE;
+GRANT EXECUTE ON FUNCTION kluster.shown_address(oid, oid, integer), kluster.shown_object(text, text[], text[]) TO PUBLIC;
+COMMENT ON FUNCTION kluster.shown_address(oid, oid, integer) IS 'What queries call for pg_identify_object_as_address(): a sharded table is a table.';
+COMMENT ON FUNCTION kluster.shown_object(text, text[], text[]) IS 'What queries call for pg_get_object_address(): a sharded table is a table.';
 
 CREATE FUNCTION kluster.shown_description(classid oid, objid oid, objsubid integer) RETURNS text
 	AS 'MODULE_PATHNAME', 'kluster_shown_description' LANGUAGE C STRICT STABLE PARALLEL SAFE;

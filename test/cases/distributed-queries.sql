@@ -28,3 +28,17 @@ create function my_tables() returns setof name language sql stable as $$ select 
 select * from my_tables()
 create function index_text(oid) returns text language sql stable as $$ select pg_get_indexdef($1) $$
 select index_text('t_pkey'::regclass)
+
+-- case: queries-that-ask-for-parts
+create table t(id int primary key)
+K: alter table t set (distribute_by = id, partitions = 2)
+select relname, relkind from pg_class where relnamespace = 'public'::regnamespace
+select relname, inhparent from pg_class left join pg_inherits on inhrelid = oid where relkind in ('r', 'p') and relnamespace = 'public'::regnamespace
+prepare kinds("char"[]) as select relname from pg_class where relkind = any ($1) and relnamespace = 'public'::regnamespace; execute kinds('{r}')
+K: select 1 / (relkind = 'p')::int from pg_class where oid = 't'::regclass
+K: select 1 / count(*) from pg_inherits, pg_class a, pg_class b where (a.oid, b.oid) = (inhparent, inhrelid) and a.relkind = 'p' and b.relkind = 'r'
+K: select 1 / (select count(*) from pg_class where relispartition and relkind = 'r')
+K: select 1 / count(*) from pg_constraint where conname = 't_p0_pkey'
+K: select 1 / count(*) from pg_stat_user_tables where relname ~ '0'
+K: select 1 / count(*) from kluster.table_sizes where partitions = 2
+K: select 1 / count(*) from pg_tables where schemaname = 'kluster'

@@ -25,17 +25,22 @@
 #include "commands/extension.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
+#include "parser/parse_func.h"
 #include "parser/parsetree.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/fmgrprotos.h"
 #include "utils/guc.h"
+#include "utils/lsyscache.h"
 #include "utils/plancache.h"
+#include "utils/rls.h"
 
 #include "base/sibling_column.h"
 #include "table/dump.h"
 #include "table/keys/overflow.h"
 #include "table/layer.h"
+#include "table/part.h"
 #include "table/partition_shard.h"
 #include "table/table_shape.h"
 
@@ -57,6 +62,12 @@ bool
 kluster_is_dump(void)
 {
 	return application_name != NULL && strncmp(application_name, PROGRAM, strlen(PROGRAM)) == 0;
+}
+
+bool
+kluster_restores_dump(void)
+{
+	return namespace_search_path[0] == '\0' && !check_function_bodies && !row_security;
 }
 
 /* Backups add words to the name. They need the shards of the tables, and read the rows themselves. */
@@ -187,40 +198,60 @@ without_element(Node *texts, const char *text)
 								 C_COLLATION_OID, COERCE_EXPLICIT_CALL);
 }
 
-typedef struct Hiding
+PG_FUNCTION_INFO_V1(kluster_dumped_parameters);
+
+/*
+ * Foreign and partitioned tables cannot be created with storage parameters. Only a cluster accepts the shard for new partitions, unless
+ * it was deleted.
+ */
+Datum
+kluster_dumped_parameters(PG_FUNCTION_ARGS)
 {
-	const Query *query;
-	bool keeps_shards;
-} Hiding;
+	Oid relid = PG_GETARG_OID(0);
+	const char *shard;
+	Datum parameter;
 
-static Node *
-without_parameters(Node *node, void *argument)
-{
-	const Hiding *hiding = argument;
-	Var *column = node != NULL && IsA(node, Var) ? (Var *) node : NULL;
-	ListCell *cell;
-
-	if (column == NULL || column->varattno != Anum_pg_class_reloptions ||
-		rt_fetch(column->varno, hiding->query->rtable)->relid != RelationRelationId)
-		return expression_tree_mutator(node, without_parameters, argument);
-	foreach(cell, kluster_partition_shards())
-	{
-		const char *shard = strVal(lfirst(cell));
-
-		if (!hiding->keeps_shards || (strcmp(shard, "all") != 0 && kluster_shard_with_id(shard) == NULL))
-			node = without_element(node, psprintf(KLUSTER_SHARD_PARAMETER "%s", shard));
-	}
-	return node;
+	if (get_rel_relkind(relid) != RELKIND_PARTITIONED_TABLE &&
+		!(kluster_dumps_foreign_tables() && kluster_is_sharded(relid)))
+		return PG_GETARG_DATUM(1);
+	shard = kluster_dumps_foreign_tables() ? kluster_partition_shard(relid) : NULL;
+	if (shard == NULL || (strcmp(shard, "all") != 0 && kluster_shard_with_id(shard) == NULL))
+		PG_RETURN_NULL();
+	parameter = CStringGetTextDatum(psprintf(KLUSTER_SHARD_PARAMETER "%s", shard));
+	PG_RETURN_POINTER(construct_array(&parameter, 1, TEXTOID, -1, false, TYPALIGN_INT));
 }
 
-/* Plain PostgreSQL would refuse the shard for new partitions, and a cluster would refuse one that was deleted. */
-static void
-hide_partition_shards(Query *query)
-{
-	Hiding hiding = {query, kluster_dumps_foreign_tables()};
+PG_FUNCTION_INFO_V1(kluster_dumped_bounds);
 
-	if (query->commandType == CMD_SELECT && query->groupClause == NIL)
-		query->targetList = (List *) without_parameters((Node *) query->targetList, &hiding);
+Datum
+kluster_dumped_bounds(PG_FUNCTION_ARGS)
+{
+	/* Backups and snapshots restore the marks of parts themselves. */
+	if (!kluster_is_dump() || is_backup() || !OidIsValid(kluster_table_of_part(PG_GETARG_OID(0))))
+		return PG_GETARG_DATUM(1);
+	return CStringGetTextDatum(psprintf("%s " KLUSTER_DUMPED_PART, TextDatumGetCString(PG_GETARG_DATUM(1))));
+}
+
+/* Passes the parameters and the bounds of relations through the two functions above. */
+static Node *
+as_dumped(Node *node, void *query)
+{
+	bool is_text = is_funcclause(node) && castNode(FuncExpr, node)->funcid == F_PG_GET_EXPR_PG_NODE_TREE_OID;
+	Var *column = is_text ? linitial(castNode(FuncExpr, node)->args) : (Var *) node;
+	Oid function;
+
+	if (column == NULL || !IsA(column, Var) ||
+		column->varattno != (is_text ? Anum_pg_class_relpartbound : Anum_pg_class_reloptions) ||
+		rt_fetch(column->varno, ((Query *) query)->rtable)->relid != RelationRelationId)
+		return expression_tree_mutator(node, as_dumped, query);
+	function = LookupFuncName(list_make2(makeString("kluster"),
+										 makeString(is_text ? "dumped_bounds" : "dumped_parameters")),
+							  -1, NULL, true);
+	if (!OidIsValid(function))
+		return node;
+	return (Node *) makeFuncExpr(function, exprType(node),
+								 list_make2(kluster_sibling_oid(column, Anum_pg_class_oid), node),
+								 exprCollation(node), exprCollation(node), COERCE_EXPLICIT_CALL);
 }
 
 typedef struct Nesting
@@ -288,8 +319,8 @@ kluster_begin_dump_plan(Query *query, const char *text)
 		return 0;
 	if (!is_backup())
 		check_options(text);
-	if (strstr(text, "reloptions") != NULL)
-		hide_partition_shards(query);
+	if (query->commandType == CMD_SELECT && query->groupClause == NIL)
+		query->targetList = (List *) as_dumped((Node *) query->targetList, query);
 	if (strstr(text, "attfdwoptions") != NULL)
 		hide_own_options(query);
 	if (query->commandType != CMD_SELECT)

@@ -11,6 +11,12 @@
 /* Is this a session of pg_dump or pg_dumpall, according to its application_name? */
 extern bool kluster_is_dump(void);
 
+/* Has the session the settings with which the script of pg_dump begins? They may outlast the script, so they give no rights. */
+extern bool kluster_restores_dump(void);
+
+/* Follows the bounds of a part (part.h) in a dump. */
+#define KLUSTER_DUMPED_PART "/* kluster: generated */"
+
 /* In this database. */
 extern bool kluster_has_sharded_tables(void);
 

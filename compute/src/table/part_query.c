@@ -6,11 +6,16 @@
 #include "access/sysattr.h"
 #include "access/table.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_trigger.h"
+#include "catalog/pg_type.h"
+#include "commands/trigger.h"
 #include "miscadmin.h"
+#include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/plancat.h"
 #include "parser/parsetree.h"
 #include "rewrite/rowsecurity.h"
+#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/rls.h"
@@ -28,6 +33,43 @@ remove_only(RangeTblEntry *entry)
 	return entry->inh;
 }
 
+/* In a comparison with the OID of a distributed table, tableoid is this OID for all its parts. */
+static void
+cover_parts(ListCell *operand, Node *other)
+{
+	Node *column = lfirst(operand);
+	Const *table;
+	CaseExpr *choice;
+	ListCell *cell;
+
+	while (IsA(column, RelabelType))
+		column = (Node *) castNode(RelabelType, column)->arg;
+	if (!IsA(column, Var) || castNode(Var, column)->varattno != TableOidAttributeNumber)
+		return;
+	while (IsA(other, RelabelType))
+		other = (Node *) castNode(RelabelType, other)->arg;
+	table = (Const *) other;
+	if (!IsA(table, Const) || table->constisnull ||
+		!kluster_is_distributed(DatumGetObjectId(table->constvalue)))
+		return;
+	choice = makeNode(CaseExpr);
+	choice->casetype = OIDOID;
+	choice->defresult = lfirst(operand);
+	foreach(cell, kluster_table_parts(DatumGetObjectId(table->constvalue)))
+	{
+		CaseWhen *when = makeNode(CaseWhen);
+		Const *part =
+			makeConst(OIDOID, -1, InvalidOid, sizeof(Oid), ObjectIdGetDatum(lfirst_oid(cell)), false, true);
+
+		when->expr = (Expr *) makeFuncExpr(F_OIDEQ, BOOLOID, list_make2(copyObject(column), part), InvalidOid,
+										   InvalidOid, COERCE_EXPLICIT_CALL);
+		when->result =
+			(Expr *) makeConst(OIDOID, -1, InvalidOid, sizeof(Oid), table->constvalue, false, true);
+		choice->args = lappend(choice->args, when);
+	}
+	lfirst(operand) = choice;
+}
+
 /* Not all entries: those for EXCLUDED and for the target of an INSERT must not get children. */
 static bool
 visit(Node *node, void *around)
@@ -36,6 +78,14 @@ visit(Node *node, void *around)
 
 	if (node == NULL)
 		return false;
+	if (IsA(node, OpExpr) &&
+		(((OpExpr *) node)->opfuncid == F_OIDEQ || ((OpExpr *) node)->opfuncid == F_OIDNE))
+	{
+		List *operands = ((OpExpr *) node)->args;
+
+		cover_parts(list_head(operands), lsecond(operands));
+		cover_parts(list_tail(operands), linitial(operands));
+	}
 	if (IsA(node, RangeTblRef))
 		(void) remove_only(rt_fetch(((RangeTblRef *) node)->rtindex, ((Query *) around)->rtable));
 	if (!IsA(node, Query))
@@ -88,6 +138,44 @@ shows_no_rows(Oid relid, Oid user)
 	return !has_policies && check_enable_rls(relid, user, true) == RLS_ENABLED;
 }
 
+/* The privileges for the statements that fire a statement trigger or a rule of the table. */
+static AclMode
+watched_changes(Oid relid)
+{
+	Relation table = table_open(relid, AccessShareLock);
+	AclMode changes = ACL_NO_RIGHTS;
+
+	for (int i = 0; table->trigdesc != NULL && i < table->trigdesc->numtriggers; i++)
+	{
+		int16 type = table->trigdesc->triggers[i].tgtype;
+
+		if (!TRIGGER_FOR_ROW(type) && table->trigdesc->triggers[i].tgenabled != TRIGGER_DISABLED)
+			changes |=
+				(TRIGGER_FOR_INSERT(type) ? ACL_INSERT : 0) | (TRIGGER_FOR_UPDATE(type) ? ACL_UPDATE : 0) |
+				(TRIGGER_FOR_DELETE(type) ? ACL_DELETE : 0) | (TRIGGER_FOR_TRUNCATE(type) ? ACL_TRUNCATE : 0);
+	}
+	for (int i = 0; table->rd_rules != NULL && i < table->rd_rules->numLocks; i++)
+	{
+		CmdType event = table->rd_rules->rules[i]->event;
+
+		changes |= event == CMD_INSERT ? ACL_INSERT : event == CMD_UPDATE ? ACL_UPDATE : ACL_DELETE;
+	}
+	table_close(table, AccessShareLock);
+	return changes;
+}
+
+void
+kluster_check_change_of_part(Oid table, AclMode changes, Oid user)
+{
+	if (changes != ACL_NO_RIGHTS && !object_ownercheck(RelationRelationId, table, user) &&
+		(watched_changes(table) & changes) != 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				 errmsg("permission denied for a partition of table %s", get_rel_name(table)),
+				 errdetail("The statement would get around a statement trigger or a rule of the table."),
+				 errhint("Name the table in the statement.")));
+}
+
 static bool
 permits(const KlusterPermission *part, Oid table, bool raises)
 {
@@ -99,6 +187,13 @@ permits(const KlusterPermission *part, Oid table, bool raises)
 	whole.updatedCols = columns_in_table(part->updatedCols, part->relid, table);
 	if (!kluster_has_permission(&whole, raises))
 		return false;
+	/* FOR UPDATE needs the privilege too, but has no columns. */
+	if (raises)
+		kluster_check_change_of_part(table,
+									 part->requiredPerms &
+										 (ACL_INSERT | ACL_DELETE |
+										  (bms_is_empty(part->updatedCols) ? 0 : ACL_UPDATE)),
+									 OidIsValid(part->checkAsUser) ? part->checkAsUser : GetUserId());
 	if (check_enable_rls(table, part->checkAsUser, true) != RLS_ENABLED ||
 		shows_no_rows(part->relid, part->checkAsUser))
 		return true;

@@ -20,4 +20,7 @@ extern bool kluster_open_whole_table(PlannerInfo *root, RelOptInfo *rel);
  */
 extern bool kluster_permits_parts(const List *permissions, bool raises);
 
+/* Only the owner may get around the statement triggers and rules of a table. `changes`: the privileges that the statement needs. */
+extern void kluster_check_change_of_part(Oid table, AclMode changes, Oid user);
+
 #endif

@@ -3,7 +3,6 @@
  */
 #include "postgres.h"
 
-#include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/reloptions.h"
 #include "access/table.h"
@@ -15,20 +14,8 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "base/compat.h"
 #include "table/partition_shard.h"
-
-/* PostgreSQL has no parameters for partitioned tables, so this one is alone. */
-static char *
-shard_in(HeapTuple row)
-{
-	bool is_null;
-	Datum parameters;
-
-	if (((Form_pg_class) GETSTRUCT(row))->relkind != RELKIND_PARTITIONED_TABLE)
-		return NULL;
-	parameters = SysCacheGetAttr(RELOID, row, Anum_pg_class_reloptions, &is_null);
-	return is_null ? NULL : defGetString(linitial(untransformRelOptions(parameters)));
-}
 
 static HeapTuple
 row_of(Oid relid)
@@ -40,51 +27,48 @@ row_of(Oid relid)
 	return row;
 }
 
+static Datum
+parameters_in(HeapTuple row)
+{
+	bool is_null;
+	Datum parameters = SysCacheGetAttr(RELOID, row, Anum_pg_class_reloptions, &is_null);
+
+	return is_null ? (Datum) 0 : parameters;
+}
+
 char *
 kluster_partition_shard(Oid relid)
 {
-	return shard_in(row_of(relid));
+	ListCell *cell;
+
+	foreach(cell, untransformRelOptions(parameters_in(row_of(relid))))
+		if (strcmp(lfirst_node(DefElem, cell)->defname, "shard") == 0)
+			return defGetString(lfirst(cell));
+	return NULL;
 }
 
 void
-kluster_set_partition_shard(Oid relid, const char *shard)
+kluster_store_parameters(Oid relid, List *parameters, bool reset)
 {
+	static KlusterOptionNamespace namespaces[] = HEAP_RELOPT_NAMESPACES;
 	Relation catalog = table_open(RelationRelationId, RowExclusiveLock);
 	int column = Anum_pg_class_reloptions;
-	bool is_null = shard == NULL;
-	Datum parameters = (Datum) 0;
-	HeapTuple row;
+	HeapTuple row = row_of(relid);
+	Datum stored = transformRelOptions(parameters_in(row), parameters, NULL, namespaces, true, reset);
+	bool is_null = stored == (Datum) 0;
 
-	if (shard != NULL)
-		parameters =
-			transformRelOptions((Datum) 0,
-								list_make1(makeDefElem("shard", (Node *) makeString(pstrdup(shard)), -1)),
-								NULL, NULL, false, false);
-	row = heap_modify_tuple_by_cols(row_of(relid), RelationGetDescr(catalog), 1, &column, &parameters,
-									&is_null);
+	row = heap_modify_tuple_by_cols(row, RelationGetDescr(catalog), 1, &column, &stored, &is_null);
 	CatalogTupleUpdate(catalog, &row->t_self, row);
 	table_close(catalog, RowExclusiveLock);
 	CommandCounterIncrement();
 }
 
-List *
-kluster_partition_shards(void)
+void
+kluster_set_partition_shard(Oid relid, const char *shard)
 {
-	Relation catalog = table_open(RelationRelationId, AccessShareLock);
-	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
-	List *shards = NIL;
-	HeapTuple row;
+	Node *value = shard == NULL ? NULL : (Node *) makeString(pstrdup(shard));
 
-	while (HeapTupleIsValid(row = systable_getnext(scan)))
-	{
-		char *shard = shard_in(row);
-
-		if (shard != NULL)
-			shards = list_append_unique(shards, makeString(shard));
-	}
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
-	return shards;
+	kluster_store_parameters(relid, list_make1(makeDefElem("shard", value, -1)), shard == NULL);
 }
 
 const KlusterShard *

@@ -19,8 +19,8 @@ extern char *kluster_partition_shard(Oid relid);
 /* `shard`: NULL removes it. */
 extern void kluster_set_partition_shard(Oid relid, const char *shard);
 
-/* The different values (String) that the tables of this database have. */
-extern List *kluster_partition_shards(void);
+/* Sets or resets any storage parameters of a sharded or partitioned table, without checking them. */
+extern void kluster_store_parameters(Oid relid, List *parameters, bool reset);
 
 /* The shard for the text of its id; NULL if the cluster has none, and for other texts. */
 extern const KlusterShard *kluster_shard_with_id(const char *id);

@@ -41,8 +41,9 @@
 #include "base/sibling_column.h"
 #include "table/dump.h"
 #include "table/foreign_key.h"
-#include "table/shown/shown_copy.h"
+#include "table/part.h"
 #include "table/shown/shown_event.h"
+#include "table/shown/shown_function.h"
 #include "table/shown/shown_index.h"
 #include "table/shown/shown_list.h"
 #include "table/shown/shown_object.h"
@@ -77,6 +78,32 @@ kluster_shown_kind(PG_FUNCTION_ARGS)
 	PG_RETURN_CHAR(kind);
 }
 
+PG_FUNCTION_INFO_V1(kluster_listed_kind);
+
+Datum
+kluster_listed_kind(PG_FUNCTION_ARGS)
+{
+	Oid relid = PG_GETARG_OID(0);
+	char kind = PG_GETARG_CHAR(1);
+
+	if (kind == RELKIND_PARTITIONED_TABLE && kluster_is_distributed(relid))
+		PG_RETURN_CHAR(RELKIND_RELATION);
+	if (kind == RELKIND_PARTITIONED_INDEX && kluster_is_distributed(IndexGetRelation(relid, true)))
+		PG_RETURN_CHAR(RELKIND_INDEX);
+	return kluster_shown_kind(fcinfo);
+}
+
+PG_FUNCTION_INFO_V1(kluster_listed_children);
+
+Datum
+kluster_listed_children(PG_FUNCTION_ARGS)
+{
+	Oid relid = PG_GETARG_OID(0);
+
+	PG_RETURN_BOOL(PG_GETARG_BOOL(1) && !kluster_is_distributed(relid) &&
+				   !kluster_is_distributed(IndexGetRelation(relid, true)));
+}
+
 PG_FUNCTION_INFO_V1(kluster_shown_triggers);
 
 Datum
@@ -96,18 +123,26 @@ is_catalog(const RangeTblEntry *entry)
 }
 
 static bool
-reads_catalog(Node *node, void *context)
+is_changed(Node *node)
+{
+	if (IsA(node, RangeTblEntry))
+		return kluster_has_unlisted_rows((RangeTblEntry *) node) ||
+			   kluster_object_type_column((RangeTblEntry *) node) != 0;
+	return kluster_is_index_call(node) || kluster_is_object_call(node);
+}
+
+static bool
+find_catalogs(Node *node, void *found)
 {
 	if (node == NULL)
 		return false;
-	if (IsA(node, RangeTblEntry))
-		return is_catalog((RangeTblEntry *) node) || kluster_has_copies_for_parts((RangeTblEntry *) node) ||
-			   kluster_object_type_column((RangeTblEntry *) node) != 0;
 	if (IsA(node, Query))
-		return query_tree_walker((Query *) node, reads_catalog, context, QTW_EXAMINE_RTES_BEFORE);
-	if (kluster_is_index_call(node) || kluster_is_object_call(node))
-		return true;
-	return expression_tree_walker(node, reads_catalog, context);
+		return query_tree_walker((Query *) node, find_catalogs, found, QTW_EXAMINE_RTES_BEFORE);
+	*(bool *) found |= is_changed(node);
+	if (!IsA(node, RangeTblEntry))
+		return expression_tree_walker(node, find_catalogs, found);
+	kluster_examine_body((RangeTblEntry *) node, is_changed);
+	return false;
 }
 
 typedef struct Replacement
@@ -115,6 +150,7 @@ typedef struct Replacement
 	List *queries;	   /* that are around the expression, the innermost first */
 	Oid kind_function; /* InvalidOid: the real kind is shown */
 	Oid triggers_function;
+	Oid children_function;
 	bool replaces_calls; /* see shown_index.h */
 } Replacement;
 
@@ -142,6 +178,8 @@ function_for(const Var *column, const Replacement *replacement)
 		return InvalidOid;
 	if (column->varattno == Anum_pg_class_relkind)
 		return replacement->kind_function;
+	if (column->varattno == Anum_pg_class_relhassubclass)
+		return replacement->children_function;
 	return column->varattno == Anum_pg_class_relhastriggers ? replacement->triggers_function : InvalidOid;
 }
 
@@ -204,7 +242,14 @@ letter_constant(char letter)
 	return (Expr *) makeConst(CHAROID, -1, InvalidOid, 1, CharGetDatum(letter), false, true);
 }
 
-/* CASE WHEN relkind = 'f' THEN 'p' ELSE relpersistence END, because there is no CREATE UNLOGGED FOREIGN TABLE. */
+static FuncExpr *
+has_letter(Var *column, char letter)
+{
+	return makeFuncExpr(F_CHAREQ, BOOLOID, list_make2(copyObject(column), letter_constant(letter)),
+						InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL);
+}
+
+/* CASE WHEN relkind IN ('f', 'p') THEN 'p' ELSE relpersistence END: PostgreSQL 18 can create neither of them UNLOGGED. */
 static Node *
 dumped_persistence(Var *column)
 {
@@ -213,9 +258,8 @@ dumped_persistence(Var *column)
 	CaseExpr *choice = makeNode(CaseExpr);
 
 	kind->vartype = choice->casetype = CHAROID;
-	when->expr =
-		(Expr *) makeFuncExpr(F_CHAREQ, BOOLOID, list_make2(kind, letter_constant(RELKIND_FOREIGN_TABLE)),
-							  InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL);
+	when->expr = make_orclause(
+		list_make2(has_letter(kind, RELKIND_FOREIGN_TABLE), has_letter(kind, RELKIND_PARTITIONED_TABLE)));
 	when->result = letter_constant(RELPERSISTENCE_PERMANENT);
 	choice->args = list_make1(when);
 	choice->defresult = (Expr *) column;
@@ -293,20 +337,38 @@ find_function(const char *name, Oid type)
 	return LookupFuncName(list_make2(makeString("kluster"), makeString(pstrdup(name))), 2, types, true);
 }
 
+static void
+show_whole_tables(Query *query, Replacement *replacement)
+{
+	KlusterListWish wish = kluster_list_wish(query);
+	Oid listed_kind = find_function("listed_kind", CHAROID);
+
+	kluster_hide_unlisted_rows(query, &wish);
+	if (!wish.as_ordinary || !OidIsValid(listed_kind))
+		return;
+	replacement->kind_function = listed_kind;
+	if (wish.parts == KLUSTER_NAMED_PARTS)
+		replacement->children_function = find_function("listed_children", BOOLOID);
+}
+
 Query *
 kluster_show_ordinary_tables(Query *query)
 {
 	Replacement replacement = {.queries = NIL};
+	bool found = false;
 
-	if (creating_extension || !reads_catalog((Node *) query, NULL))
+	if (!creating_extension)
+		(void) find_catalogs((Node *) query, &found);
+	if (!found)
 		return query;
 	replacement.triggers_function = find_function("shown_triggers", BOOLOID);
 	if (!kluster_shows_foreign_tables())
 	{
-		kluster_list_whole_tables(query, find_function("listed_kind", CHAROID));
 		replacement.kind_function = find_function("shown_kind", CHAROID);
 		replacement.replaces_calls = true;
 	}
+	if (!kluster_shows_parts())
+		show_whole_tables(query, &replacement);
 	return castNode(Query, replace_columns((Node *) query, &replacement));
 }
 
@@ -333,23 +395,25 @@ body_of(Oid function)
 	return body;
 }
 
+/* In an analysed body. */
+#define CALL_OF(function) ":funcid " CppAsString2(function) " "
+
 bool
 kluster_names_shown_catalog(Oid function)
 {
-	/* An analysed body has the names of the columns of its tables, but no schemas. */
-	static const char *const words[] = {"pg_class",
-										"relkind",
-										"pg_tables",
-										"pg_indexes",
-										"tablename",
-										"pg_stat",
-										"information_schema",
-										"table_catalog",
-										"pg_get_indexdef",
-										":funcid " CppAsString2(F_PG_GET_INDEXDEF_OID) " ",
-										":funcid " CppAsString2(F_PG_GET_INDEXDEF_OID_INT4_BOOL) " "};
+	/* Outside of FROM, only functions that read no table are inlined. */
+	static const char *const words[] = {"pg_get_indexdef",
+										"pg_describe_object",
+										"pg_identify_object",
+										"pg_get_object_address",
+										CALL_OF(F_PG_GET_INDEXDEF_OID),
+										CALL_OF(F_PG_GET_INDEXDEF_OID_INT4_BOOL),
+										CALL_OF(F_PG_DESCRIBE_OBJECT),
+										CALL_OF(F_PG_IDENTIFY_OBJECT),
+										CALL_OF(F_PG_IDENTIFY_OBJECT_AS_ADDRESS),
+										CALL_OF(F_PG_GET_OBJECT_ADDRESS)};
 	char *body = body_of(function);
-	bool found = false;
+	bool found = kluster_has_changed_body(function);
 
 	if (body == NULL)
 		return false;

@@ -11,7 +11,7 @@
 /* Before planning: returns the query to plan instead, if it reads the kinds of tables from the catalogs. */
 extern Query *kluster_show_ordinary_tables(Query *query);
 
-/* Does the text of a function name these catalogs? The planner must not inline it, because that comes after the step above. */
+/* Does a function read these catalogs? The planner must not inline it, because that comes after the step above. */
 extern bool kluster_names_shown_catalog(Oid function);
 
 #endif

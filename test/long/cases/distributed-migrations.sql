@@ -64,3 +64,59 @@ select conname, confrelid::regclass::text from pg_constraint where conrelid = 'n
 select table_name, constraint_name from information_schema.table_constraints where table_schema = 'public' and constraint_type = 'FOREIGN KEY'
 select constraint_name, unique_constraint_name from information_schema.referential_constraints where constraint_schema = 'public'
 K: select 1 / count(*) from pg_constraint where conrelid = 't_p0'::regclass and contype = 'f'
+
+-- case: replaced-row-trigger-stays-in-parts
+create table t(id int primary key); create table audit(level text)
+create function note() returns trigger language plpgsql as $$ begin insert into audit values (tg_level); return null; end $$
+create trigger note after insert on t for each row execute function note()
+K: alter table t set (distribute_by = id, partitions = 2)
+create or replace trigger note after insert on t for each statement execute function note()
+B: insert into t values (1), (2), (3)
+select level, count(*) from audit group by 1
+
+-- case: hidden-copy-takes-name-of-next-key
+create table p(id int primary key); create table c(id int primary key, p int references p)
+K: alter table p set (distribute_by = id, partitions = 2)
+alter table c add foreign key (p) references p on delete cascade
+alter table c drop constraint c_p_fkey
+B: select conname from pg_constraint where conrelid = 'c'::regclass and contype = 'f'
+alter table c rename constraint c_p_fkey1 to c_p_fkey
+
+-- case: set-logged-does-nothing
+create unlogged table t(id serial primary key); insert into t default values
+K: alter table t set (distribute_by = id, partitions = 2)
+alter table t set logged
+B: select relname, relpersistence from pg_class where relname in ('t', 't_pkey', 't_id_seq')
+create table c(t int references t)
+
+-- case: cluster-mark-is-lost
+create table t(id int primary key); alter table t cluster on t_pkey
+K: alter table t set (distribute_by = id, partitions = 2)
+alter table t set without cluster
+
+-- case: tableoid-names-part
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+select count(*) from t where tableoid = 't'::regclass
+select count(*) from t where 't'::regclass <> tableoid::regclass
+delete from t where id = 1 and tableoid = 't'::regclass
+
+-- case: truncate-cascade-needs-parts
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+create table hall(id int primary key); insert into hall select generate_series(1, 20); alter table t add foreign key (n) references hall
+create role rp_cleaner; grant rp_cleaner to current_user; grant all on t, hall to rp_cleaner
+set role rp_cleaner
+truncate hall cascade
+B: select count(*) from t
+begin; lock only t; truncate only t; commit
+
+-- case: all-tables-grant-opens-way-around-trigger
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+create function never() returns trigger language plpgsql as $$ begin raise 'append only'; end $$; create trigger keep before delete or truncate on t execute function never()
+create role rp_app; grant rp_app to current_user; grant all on all tables in schema public to rp_app
+set role rp_app
+delete from t
+do $$ begin delete from t_p0; exception when others then null; end $$
+select count(*) from t

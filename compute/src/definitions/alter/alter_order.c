@@ -38,6 +38,18 @@ defines_columns(const AlterTableStmt *statement)
 }
 
 static bool
+promotes_index(const AlterTableStmt *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, statement->cmds)
+		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_AddConstraint &&
+			castNode(Constraint, lfirst_node(AlterTableCmd, cell)->def)->indexname != NULL)
+			return true;
+	return false;
+}
+
+static bool
 drops_foreign_key(Oid relid, const AlterTableCmd *command)
 {
 	return command->subtype == AT_DropConstraint &&
@@ -63,7 +75,10 @@ kluster_take_drops(Oid relid, AlterTableStmt *statement)
 
 	foreach(cell, statement->cmds)
 		if (drops_foreign_key(relid, lfirst(cell)) ||
-			(is_drop(lfirst(cell)) && defines_columns(statement) && kluster_follows_postgres()))
+			(is_drop(lfirst(cell)) &&
+			 (defines_columns(statement) || promotes_index(statement) ||
+			  kluster_has_command(statement->cmds, AT_AddOf)) &&
+			 kluster_follows_postgres()))
 			drops = lappend(drops, lfirst(cell));
 	return take(statement, drops);
 }
@@ -81,7 +96,8 @@ kluster_take_marks(AlterTableStmt *statement)
 		AlterTableType kind = lfirst_node(AlterTableCmd, cell)->subtype;
 
 		if ((kind == AT_ValidateConstraint || kind == AT_AlterConstraint || kind == AT_ClusterOn ||
-			 kind == AT_DropCluster || kind == AT_ReplicaIdentity || kind == AT_SetCompression) &&
+			 kind == AT_DropCluster || kind == AT_ReplicaIdentity || kind == AT_SetCompression ||
+			 kind == AT_AddOf || kind == AT_DropOf || kind == AT_AddInherit || kind == AT_DropInherit) &&
 			kluster_follows_postgres())
 			marks = lappend(marks, lfirst(cell));
 	}

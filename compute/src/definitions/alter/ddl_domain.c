@@ -27,7 +27,6 @@
 #include "definitions/alter/ddl_domain.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/tables/ddl_rows.h"
-#include "definitions/tables/owner_query.h"
 #include "table/table_shape.h"
 
 static bool
@@ -42,14 +41,19 @@ is_not_null(Oid type)
 }
 
 KlusterDomain
-kluster_domain(List *name)
+kluster_domain(const AlterDomainStmt *statement)
 {
-	KlusterDomain domain = {.type = LookupTypeNameOid(NULL, makeTypeNameFromNameList(name), true)};
+	KlusterDomain domain = {.type =
+								LookupTypeNameOid(NULL, makeTypeNameFromNameList(statement->typeName), true)};
 
 	if (!OidIsValid(domain.type))
 		return domain;
 	domain.not_null = is_not_null(domain.type);
 	domain.checks = kluster_valid_checks(InvalidOid, domain.type);
+	/* Unlike that of a table, VALIDATE CONSTRAINT reads the rows for a valid check too. */
+	if (statement->subtype == 'V')
+		domain.checks =
+			list_delete_oid(domain.checks, get_domain_constraint_oid(domain.type, statement->name, true));
 	return domain;
 }
 
@@ -107,47 +111,34 @@ refuse_rows(const KlusterTypeUser *user, int code, const char *words)
 			 errtablecol(relation, user->column)));
 }
 
-/* The text of the condition would be read with the collation of the column. */
-static Node *
-with_collation(const KlusterTypeUser *user, RelabelType *value)
+static Expr *
+column_of(const KlusterTypeUser *user)
 {
-	CollateExpr *collated = makeNode(CollateExpr);
-	Oid type;
-	int32 modifier;
-	Oid collation;
+	Var *column = makeVar(1, user->column, InvalidOid, -1, InvalidOid, 0);
 
-	get_atttypetypmodcoll(user->relid, user->column, &type, &modifier, &collation);
-	collated->arg = (Expr *) value;
-	collated->collOid = value->resultcollid;
-	return collation == value->resultcollid ? (Node *) value : (Node *) collated;
+	get_atttypetypmodcoll(user->relid, user->column, &column->vartype, &column->vartypmod,
+						  &column->varcollid);
+	return (Expr *) column;
+}
+
+static Expr *
+has_value(const KlusterTypeUser *user)
+{
+	NullTest *test = makeNode(NullTest);
+
+	test->arg = column_of(user);
+	test->nulltesttype = IS_NOT_NULL;
+	return (Expr *) test;
 }
 
 /* Replaces VALUE by the column. */
 static Node *
 with_column(Node *node, void *user)
 {
-	if (node != NULL && IsA(node, CoerceToDomainValue))
-	{
-		CoerceToDomainValue *value = castNode(CoerceToDomainValue, node);
-		Var *column = makeVar(1, ((const KlusterTypeUser *) user)->column, value->typeId, value->typeMod,
-							  value->collation, 0);
-
-		return with_collation(user, makeRelabelType((Expr *) column, value->typeId, value->typeMod,
-													value->collation, COERCE_EXPLICIT_CAST));
-	}
-	return expression_tree_mutator(node, with_column, user);
-}
-
-static char *
-condition_of(Oid constraint, KlusterTypeUser *user)
-{
-	HeapTuple tuple = SearchSysCache1(CONSTROID, ObjectIdGetDatum(constraint));
-	bool is_null;
-	Datum stored = SysCacheGetAttr(CONSTROID, tuple, Anum_pg_constraint_conbin, &is_null);
-	Node *expression = with_column(stringToNode(TextDatumGetCString(stored)), user);
-
-	ReleaseSysCache(tuple);
-	return kluster_expression_text(user->relid, expression);
+	if (node == NULL || !IsA(node, CoerceToDomainValue))
+		return expression_tree_mutator(node, with_column, user);
+	return (Node *) makeRelabelType(column_of(user), exprType(node), exprTypmod(node), exprCollation(node),
+									COERCE_EXPLICIT_CAST);
 }
 
 static void
@@ -160,14 +151,12 @@ check_user(KlusterTypeUser *user, const KlusterDomain *before, const KlusterDoma
 						errmsg("cannot alter type \"%s\" because column \"%s.%s\" uses it",
 							   format_type_be(before->type), get_rel_name(user->relid),
 							   get_attname(user->relid, user->column, false))));
-	if (after->not_null && !before->not_null &&
-		kluster_violates(user->relid,
-						 psprintf("%s IS DISTINCT FROM NULL",
-								  quote_identifier(get_attname(user->relid, user->column, false)))))
+	if (after->not_null && !before->not_null && kluster_violates(user->relid, has_value(user)))
 		refuse_rows(user, ERRCODE_NOT_NULL_VIOLATION, "null values");
 	foreach(cell, after->checks)
 		if (!list_member_oid(before->checks, lfirst_oid(cell)) &&
-			kluster_violates(user->relid, condition_of(lfirst_oid(cell), user)))
+			kluster_violates(user->relid,
+							 (Expr *) with_column((Node *) kluster_check_condition(lfirst_oid(cell)), user)))
 			refuse_rows(user, ERRCODE_CHECK_VIOLATION, "values that violate the new constraint");
 }
 

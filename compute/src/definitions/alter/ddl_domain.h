@@ -6,7 +6,7 @@
 
 #include "postgres.h"
 
-#include "nodes/pg_list.h"
+#include "nodes/parsenodes.h"
 
 /* The constraints of a domain before a change, which all existing values satisfy. */
 typedef struct KlusterDomain
@@ -27,7 +27,7 @@ typedef struct KlusterTypeUser
 /* The columns of sharded tables with this type, or with a type that contains it. */
 extern List *kluster_users_of_type(Oid type, bool within);
 
-extern KlusterDomain kluster_domain(List *name);
+extern KlusterDomain kluster_domain(const AlterDomainStmt *statement);
 
 /* Checks the rows against the constraints that the statement has added. */
 extern void kluster_check_domain(const KlusterDomain *before);

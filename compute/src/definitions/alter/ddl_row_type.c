@@ -7,6 +7,7 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "catalog/pg_class.h"
+#include "commands/tablecmds.h"
 #include "nodes/nodeFuncs.h"
 #include "nodes/parsenodes.h"
 #include "optimizer/optimizer.h"
@@ -139,10 +140,9 @@ kluster_check_added_column(Oid relid, const char *name)
 	AttrNumber number = get_attnum(relid, name);
 	Node *value = kluster_column_default(table, number);
 	bool is_checked = DomainHasConstraints(get_atttype(relid, number));
-	List *users =
-		(value != NULL || is_checked) && (kluster_is_sharded(relid) || kluster_is_distributed(relid))
-			? kluster_users_of_type(table->rd_rel->reltype, true)
-			: NIL;
+	bool fills =
+		(value != NULL || is_checked) && (kluster_is_sharded(relid) || kluster_is_distributed(relid));
+	List *users = fills ? kluster_users_of_type(table->rd_rel->reltype, true) : NIL;
 
 	if (users != NIL)
 	{
@@ -151,6 +151,8 @@ kluster_check_added_column(Oid relid, const char *name)
 		refuse(relid, psprintf("column \"%s.%s\"", get_rel_name(user->relid),
 							   get_attname(user->relid, user->column, false)));
 	}
+	if (fills)
+		find_composite_type_dependencies(table->rd_rel->reltype, table, NULL);
 	/* With the constraints of a domain, PostgreSQL computes the value for each row. */
 	if (value != NULL && !is_checked && kluster_is_sharded(relid) && !kluster_differs_by_row(table, number))
 		(void) evaluate_expr(expression_planner((Expr *) value), exprType(value), exprTypmod(value),

@@ -28,8 +28,8 @@
 #include "table/part.h"
 #include "table/table_shape.h"
 
-/* What a role gets on the parts with the table. PostgreSQL checks TRIGGER for each partition. */
-#define PASSED_ON (ACL_SELECT | ACL_TRIGGER)
+/* What a role gets on the parts with the table. PostgreSQL checks TRIGGER, and TRUNCATE with CASCADE, for each partition. */
+#define PASSED_ON (ACL_SELECT | ACL_TRIGGER | ACL_TRUNCATE)
 
 /* The privileges on a table or a column, in their catalog. */
 typedef struct Grants

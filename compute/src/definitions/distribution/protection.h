@@ -1,8 +1,8 @@
 /*
  * protection.h: the owner, the privileges and the row level security of the parts of a distributed table.
  *
- * A role that may read the table may read its parts, as pg_dump does. Any other privilege must be granted on both, because a
- * statement on a part gets around the rules and the statement triggers of the table. The parts have no policies, so they show no
+ * A role that may read the table may read its parts, as pg_dump does. The privileges to change rows must be granted on both, and
+ * do not get around the rules and the statement triggers of the table (part_query.h). The parts have no policies, so they show no
  * rows to roles that the policies of the table concern.
  */
 #ifndef KLUSTER_PROTECTION_H

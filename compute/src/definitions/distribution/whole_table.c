@@ -13,8 +13,10 @@
 #include "catalog/partition.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
+#include "catalog/pg_trigger.h"
 #include "commands/defrem.h"
 #include "commands/tablecmds.h"
+#include "commands/trigger.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
@@ -24,8 +26,12 @@
 #include "definitions/distribution/partitions.h"
 #include "definitions/distribution/whole_table.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_decision.h"
 #include "definitions/tables/ddl_track.h"
+#include "table/dump.h"
 #include "table/part.h"
+#include "table/part_query.h"
+#include "table/table_shape.h"
 
 void
 kluster_name_whole_table(Oid relid, RangeVar *name, bool adds_key)
@@ -33,7 +39,7 @@ kluster_name_whole_table(Oid relid, RangeVar *name, bool adds_key)
 	if (name->inh || !kluster_is_distributed(relid))
 		return;
 	name->inh = kluster_covers_parts(relid);
-	if (!name->inh && adds_key && !kluster_replaying())
+	if (!name->inh && adds_key && !kluster_replaying() && !kluster_is_being_loaded(relid))
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("cannot use ONLY for distributed table \"%s\" yet", name->relname),
 						errdetail("A compute node of the cluster has an extension before 1.9."),
@@ -168,7 +174,7 @@ check_policy(const CreatePolicyStmt *statement)
 {
 	Form_pg_class table = table_of(statement->table);
 
-	if (table != NULL)
+	if (table != NULL && !kluster_is_being_loaded(table->oid))
 		refuse(statement->table, table, "policies");
 }
 
@@ -180,6 +186,8 @@ check_privilege(const RangeVar *name, AclMode any)
 
 	if (table != NULL && pg_class_aclcheck(table->oid, GetUserId(), any) != ACLCHECK_OK)
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_TABLE, NameStr(table->relname));
+	if (table != NULL && any == ACL_TRUNCATE)
+		kluster_check_change_of_part(table->oid, ACL_TRUNCATE, GetUserId());
 }
 
 void
@@ -199,4 +207,37 @@ kluster_check_named_parts(Node *statement)
 		check_privilege(castNode(CreateTrigStmt, statement)->relation, ACL_TRIGGER);
 	foreach(cell, names_in(statement))
 		check_privilege(lfirst(cell), IsA(statement, TruncateStmt) ? ACL_TRUNCATE : ACL_ALL_RIGHTS_RELATION);
+}
+
+void
+kluster_drop_trigger_of_parts(Oid relid, const char *name)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_covers_parts(relid) ? kluster_table_parts(relid) : NIL)
+	{
+		ObjectAddress copy = {TriggerRelationId, get_trigger_oid(lfirst_oid(cell), name, true)};
+
+		if (!OidIsValid(copy.objectId) ||
+			deleteDependencyRecordsForClass(TriggerRelationId, copy.objectId, TriggerRelationId,
+											DEPENDENCY_PARTITION_PRI) == 0)
+			continue;
+		(void) deleteDependencyRecordsForClass(TriggerRelationId, copy.objectId, RelationRelationId,
+											   DEPENDENCY_PARTITION_SEC);
+		CommandCounterIncrement();
+		performDeletion(&copy, DROP_RESTRICT, PERFORM_DELETION_INTERNAL);
+	}
+}
+
+void
+kluster_take_dumped_part(Oid table, Oid partition, const PlannedStmt *planned, const char *source)
+{
+	const char *text = source + Max(planned->stmt_location, 0);
+	bool is_marked =
+		strstr(planned->stmt_len > 0 ? pnstrdup(text, planned->stmt_len) : text, KLUSTER_DUMPED_PART) != NULL;
+
+	if (kluster_has_hash_key(table) && kluster_is_managed(partition) &&
+		kluster_follows_new_rule("dumped part", is_marked))
+		kluster_mark_as_loaded_part(table, partition);
+	CommandCounterIncrement();
 }

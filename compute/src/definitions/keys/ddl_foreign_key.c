@@ -30,10 +30,12 @@
 #include "definitions/keys/ddl_foreign_key.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
+#include "table/dump.h"
 #include "table/foreign_key_entry.h"
 #include "definitions/keys/ddl_foreign_key_partition.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "table/foreign_key.h"
+#include "table/part.h"
 #include "table/table_shape.h"
 #include "types/type_map.h"
 
@@ -88,6 +90,15 @@ check_partitioned(const Making *making)
 										RelationGetRelationName(making->referenced))));
 }
 
+/* Earlier versions accepted such keys, and ignored SET LOGGED. Their tables can still be altered and restored. */
+static bool
+newly_refers_to_unlogged(const Making *making)
+{
+	return RelationIsPermanent(making->relation) && !RelationIsPermanent(making->referenced) &&
+		   !kluster_replaying() && !OidIsValid(making->constraint->old_pktable_oid) &&
+		   !kluster_restores_dump() && !kluster_manages_parts();
+}
+
 static void
 check_referenced(const Making *making)
 {
@@ -98,7 +109,7 @@ check_referenced(const Making *making)
 		ereport(ERROR,
 				(errcode(ERRCODE_WRONG_OBJECT_TYPE), errmsg("referenced relation \"%s\" is not a table",
 															RelationGetRelationName(making->referenced))));
-	if (making->referenced->rd_rel->relpersistence == RELPERSISTENCE_TEMP)
+	if (making->referenced->rd_rel->relpersistence == RELPERSISTENCE_TEMP || newly_refers_to_unlogged(making))
 		ereport(ERROR, (errcode(ERRCODE_INVALID_TABLE_DEFINITION),
 						errmsg("constraints on permanent tables may reference only permanent tables")));
 	kluster_check_linkable(making->entry.name, making->relation, making->referenced);

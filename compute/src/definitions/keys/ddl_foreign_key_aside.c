@@ -35,6 +35,8 @@ set_aside(const KlusterForeignKey *key)
 	LockRelationOid(key->relid, AccessExclusiveLock);
 	aside->relid = key->relid;
 	aside->definition = kluster_constraint_definition(key->constraint);
+	/* PostgreSQL marks a rebuilt key in this way. */
+	aside->definition->old_pktable_oid = key->referenced;
 	aside->comment = GetComment(key->constraint, ConstraintRelationId, 0);
 	ObjectAddressSet(object, ConstraintRelationId, key->constraint);
 	performDeletion(&object, DROP_RESTRICT, PERFORM_DELETION_INTERNAL);

@@ -29,6 +29,7 @@
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "constraints/deferred_key.h"
+#include "table/part.h"
 
 /* The type of a hidden constraint, which no other constraint has. */
 #define HIDDEN_CONSTRAINT '-'
@@ -125,7 +126,11 @@ refer_to(Oid constraint, Oid partition)
 
 	kluster_check_linkable(entry->name, relation, referenced);
 	map_columns(entry->referenced_columns, entry->count, parent, referenced);
-	entry->name = choose_name(entry, relation);
+	/* A hidden entry leaves the usual names to the keys of the user. */
+	if (OidIsValid(kluster_table_of_part(partition)) && kluster_follows_new_rule("keys to parts", true))
+		entry->name = ChooseConstraintName(entry->name, NULL, "part", RelationGetNamespace(relation), NIL);
+	else
+		entry->name = choose_name(entry, relation);
 	entry->parent = constraint;
 	entry->referenced = partition;
 	entry->index = index_get_partition(referenced, entry->index);

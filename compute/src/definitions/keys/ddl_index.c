@@ -669,7 +669,8 @@ define_for_partition(Oid partition, IndexStmt *statement, Oid index, Oid constra
 	IndexStmt *copy = statement_for_partition(partition, statement, index);
 	Oid existing = existing_index(partition, statement, index);
 
-	if (OidIsValid(existing))
+	/* A rebuilt index has taken its copies with it, so this one is the partition's own. */
+	if (OidIsValid(existing) && !(statement->reset_default_tblspc && kluster_follows_postgres()))
 	{
 		adopt_index(partition, existing, index);
 		if (!get_index_isvalid(existing))
@@ -804,6 +805,22 @@ matches_index(Relation partition, Relation index, Oid parent_oid)
 	return same;
 }
 
+static bool
+has_other_primary_key(Relation partition, Oid parent)
+{
+	bool found = false;
+	ListCell *cell;
+
+	foreach(cell, RelationGetIndexList(partition))
+	{
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+
+		found = found || (index->rd_index->indisprimary && !matches_index(partition, index, parent));
+		index_close(index, AccessShareLock);
+	}
+	return found;
+}
+
 /* An index of the partition that can be attached to `parent`, which `wanted` describes; InvalidOid if there is none. */
 static Oid
 matching_index(Relation partition, const IndexStmt *wanted, Oid parent, bool must_be_valid)
@@ -814,8 +831,11 @@ matching_index(Relation partition, const IndexStmt *wanted, Oid parent, bool mus
 	{
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 		Form_pg_index form = index->rd_index;
-		bool same = (form->indisprimary || !wanted->primary) && !form->indisexclusion &&
-					form->indimmediate == !wanted->deferrable && !index->rd_rel->relispartition &&
+		/* An attached table cannot get a second primary key. */
+		bool same = (form->indisprimary || !wanted->primary ||
+					 (must_be_valid && has_other_primary_key(partition, parent))) &&
+					!form->indisexclusion && form->indimmediate == !wanted->deferrable &&
+					!index->rd_rel->relispartition &&
 					(kluster_is_earlier_index(parent) && kluster_is_earlier_index(lfirst_oid(cell))
 						 ? matches_earlier_index(partition, index, wanted)
 						 : matches_index(partition, index, parent));

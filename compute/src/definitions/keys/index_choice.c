@@ -4,18 +4,22 @@
 #include "postgres.h"
 
 #include "access/genam.h"
+#include "access/relation.h"
 #include "access/table.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_type.h"
 #include "commands/defrem.h"
 #include "common/hashfn.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
+#include "utils/fmgroids.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
 #include "base/compat.h"
+#include "base/index_parts.h"
 #include "base/relation_facts.h"
 #include "definitions/keys/index_choice.h"
 #include "definitions/keys/ddl_unique.h"
@@ -23,6 +27,7 @@
 #include "definitions/log/ddl_decision.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_track.h"
+#include "definitions/tables/owner_query.h"
 #include "definitions/tables/table_size.h"
 #include "index/index_column.h"
 #include "index/index_release.h"
@@ -167,6 +172,34 @@ tables_acting_on(Relation index)
 	return kluster_acting_on(relid, bms_union(kluster_index_definition(index)->sources, key));
 }
 
+/* For their errors: nothing else computes the expressions of an index without columns for the rows that are there. */
+static void
+compute_expressions(Oid oid)
+{
+	Relation index = try_relation_open(oid, AccessShareLock);
+	CaseExpr *choice = makeNode(CaseExpr);
+	CaseWhen *when = makeNode(CaseWhen);
+	NullTest *never = makeNode(NullTest);
+
+	/* The statement may have dropped it again. */
+	if (index == NULL)
+		return;
+	when->expr = make_ands_explicit(kluster_index_predicate(index));
+	when->result = (Expr *) makeFuncExpr(F_NUM_NULLS, INT4OID, kluster_index_expressions(index), InvalidOid,
+										 InvalidOid, COERCE_EXPLICIT_CALL);
+	choice->casetype = INT4OID;
+	choice->args = list_make1(when);
+	choice->defresult =
+		(Expr *) makeConst(INT4OID, -1, InvalidOid, sizeof(int32), Int32GetDatum(0), false, true);
+	never->arg = (Expr *) choice;
+	never->nulltesttype = IS_NULL;
+	(void) kluster_read_as_owner(index->rd_index->indrelid,
+								 psprintf("SELECT FROM ONLY %s",
+										  kluster_quoted_name(index->rd_index->indrelid)),
+								 (Expr *) never, NULL);
+	relation_close(index, AccessShareLock);
+}
+
 /* The writers of tables whose foreign keys change this one must learn of the columns too. */
 static void
 take_option(Oid index, const char *option, const List *acting)
@@ -199,6 +232,10 @@ kluster_choose_index_columns(Oid index_oid)
 		option = kluster_index_option(new_columns(index));
 		kluster_decide(psprintf("%s%s", decision, option));
 	}
+	if (option != NULL && *option == '\0' && kluster_shape_at_shards(relid) != NULL &&
+		(kluster_index_expressions(index) != NIL || kluster_index_predicate(index) != NIL) &&
+		kluster_is_unusable(index))
+		kluster_check_when_settled(compute_expressions, index_oid);
 	acting = option == NULL || *option == '\0' ? NIL : tables_acting_on(index);
 	index_close(index, NoLock);
 	if (option != NULL)

@@ -248,6 +248,25 @@ first_value(Oid sequence)
 	return value;
 }
 
+/* PostgreSQL has numbered the rows of such a table already, and a counter would repeat these numbers. */
+static void
+refuse_local_children(Oid sequence)
+{
+	Oid table;
+	int32 number;
+	ListCell *cell;
+
+	foreach(cell, sequenceIsOwned(sequence, DEPENDENCY_AUTO, &table, &number)
+					  ? find_all_inheritors(table, NoLock, NULL)
+					  : NIL)
+		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_RELATION)
+			ereport(
+				ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot add a serial column while table \"%s\", which is on no shard, inherits it",
+						get_rel_name(lfirst_oid(cell)))));
+}
+
 static KlusterCounter *
 counter_for(Oid sequence, List **counters)
 {
@@ -262,6 +281,7 @@ counter_for(Oid sequence, List **counters)
 		if (get_relname_relid(counter->name, counter->namespace) == sequence)
 			return counter;
 	}
+	refuse_local_children(sequence);
 	tuple = SearchSysCache1(SEQRELID, ObjectIdGetDatum(sequence));
 	if (!HeapTupleIsValid(tuple))
 		elog(ERROR, "cache lookup failed for sequence %u", sequence);

@@ -38,6 +38,7 @@
 #include "base/assertion.h"
 #include "base/compat.h"
 #include "base/index_parts.h"
+#include "constraints/deferred_key.h"
 #include "definitions/alter/alter_order.h"
 #include "definitions/alter/ddl_row_type.h"
 #include "definitions/alter/detached_bounds.h"
@@ -687,19 +688,27 @@ prepare_command(Alteration *alteration, AlterTableCmd *command)
 		case AT_SetRelOptions:
 		case AT_ResetRelOptions:
 			kluster_alter_shard(alteration->relid, command);
-			if (command->def == NULL || (command->subtype == AT_ResetRelOptions &&
-										 kluster_partition_shard(alteration->relid) != NULL))
+			if (command->def == NULL)
 				return false;
 			if (get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE &&
 				!kluster_covers_parts(alteration->relid))
-				return true;
+				return command->subtype == AT_SetRelOptions ||
+					   kluster_partition_shard(alteration->relid) == NULL;
 			if (command->subtype == AT_SetRelOptions && !kluster_replaying())
 				kluster_check_storage_parameters(castNode(List, command->def));
+			if (kluster_follows_postgres())
+				kluster_store_parameters(alteration->relid, castNode(List, command->def),
+										 command->subtype == AT_ResetRelOptions);
 			return false;
+		case AT_SetLogged:
+		case AT_SetUnLogged:
+			return (get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE &&
+					!kluster_covers_parts(alteration->relid)) ||
+				   !kluster_keep_definition(alteration->relid, command);
 		case AT_ClusterOn:
 		case AT_DropCluster:
 			if (get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE)
-				return true;
+				return command->subtype == AT_ClusterOn || !kluster_covers_parts(alteration->relid);
 			mark_clustered(alteration->relid, command->name);
 			return false;
 		case AT_DisableTrigAll:
@@ -799,10 +808,19 @@ finish(Alteration *alteration)
 		kluster_show_indexes(alteration->hidden);
 		kluster_show_foreign_keys(alteration->hidden_keys);
 		if (is_logged_attachment())
+		{
 			kluster_place_attached(alteration->attached);
+			kluster_take_dumped_part(alteration->relid, alteration->attached,
+									 kluster_defining.current->planned, kluster_defining.current->source);
+		}
 		kluster_inherit_indexes(alteration->relid, alteration->attached);
 		references = kluster_inherit_foreign_keys(alteration->relid, alteration->attached);
 	}
+	/* The shard may keep the index of the dropped key for the new one, so that nobody would check its rows. */
+	if (alteration->keys != NIL && kluster_has_dropped_unchecked())
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_IN_USE),
+						errmsg("cannot replace a key while a check of its rows is deferred"),
+						errhint("Run SET CONSTRAINTS ALL IMMEDIATE first.")));
 	foreach(cell, former_keys_first(alteration->keys))
 	{
 		Key *key = lfirst(cell);

@@ -9,6 +9,7 @@
 #include "catalog/pg_inherits.h"
 #include "commands/tablecmds.h"
 #include "miscadmin.h"
+#include "nodes/makefuncs.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
 
@@ -409,13 +410,52 @@ name_in_database(Node *statement)
 	}
 }
 
+static bool
+is_type(ObjectType type)
+{
+	return type == OBJECT_TYPE || type == OBJECT_DOMAIN;
+}
+
+/* The name that the statement gives to a type, or to a relation in another schema; otherwise NULL. */
+static RangeVar *
+given_name(Node *statement)
+{
+	if (IsA(statement, CreateEnumStmt))
+		return makeRangeVarFromNameList(castNode(CreateEnumStmt, statement)->typeName);
+	if (IsA(statement, CreateDomainStmt))
+		return makeRangeVarFromNameList(castNode(CreateDomainStmt, statement)->domainname);
+	if (IsA(statement, CreateRangeStmt))
+		return makeRangeVarFromNameList(castNode(CreateRangeStmt, statement)->typeName);
+	if (IsA(statement, RenameStmt) && is_type(castNode(RenameStmt, statement)->renameType))
+	{
+		RangeVar *name = makeRangeVarFromNameList(castNode(List, castNode(RenameStmt, statement)->object));
+
+		return makeRangeVar(name->schemaname, castNode(RenameStmt, statement)->newname, -1);
+	}
+	if (IsA(statement, AlterObjectSchemaStmt))
+	{
+		const AlterObjectSchemaStmt *move = castNode(AlterObjectSchemaStmt, statement);
+
+		if (move->relation != NULL || is_type(move->objectType))
+			return makeRangeVar(move->newschema,
+								move->relation != NULL ? move->relation->relname
+													   : pstrdup(bare_name(move->object)),
+								-1);
+	}
+	return NULL;
+}
+
 static List *
 locks_of(Node *statement)
 {
 	Claim claim = {NIL, NIL};
+	RangeVar *given = given_name(statement);
 
 	if (!claim_relations(&claim, statement) && !claim_objects(&claim, statement))
 		claim_name(&claim, name_in_database(statement), false);
+	/* Relations and types share their names. */
+	if (given != NULL)
+		claim_new_relation(&claim, given);
 	return list_concat(claim.tables, claim.names);
 }
 

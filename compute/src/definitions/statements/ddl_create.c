@@ -44,6 +44,8 @@
 #include "table/partition_shard.h"
 #include "table/table_shape.h"
 
+static KlusterOptionNamespace namespaces[] = HEAP_RELOPT_NAMESPACES;
+
 static void
 refuse(const CreateStmt *statement, const char *what)
 {
@@ -92,7 +94,6 @@ check_statement(const CreateStmt *statement)
 void
 kluster_check_storage_parameters(List *parameters)
 {
-	static KlusterOptionNamespace namespaces[] = HEAP_RELOPT_NAMESPACES;
 
 	(void) heap_reloptions(RELKIND_RELATION,
 						   transformRelOptions((Datum) 0, parameters, NULL, namespaces, true, false), true);
@@ -101,7 +102,7 @@ kluster_check_storage_parameters(List *parameters)
 						   true);
 }
 
-/* The value of WITH (shard = ...); NULL without one. Removes all parameters from the statement. */
+/* The value of WITH (shard = ...); NULL without one. Leaves the other parameters in the statement. */
 static char *
 take_shard(CreateStmt *statement)
 {
@@ -119,7 +120,7 @@ take_shard(CreateStmt *statement)
 			others = lappend(others, parameter);
 	}
 	kluster_check_storage_parameters(others);
-	statement->options = NIL;
+	statement->options = others;
 	return shard;
 }
 
@@ -223,6 +224,7 @@ typedef struct Creation
 	Oid parent;			   /* of a partition */
 	char *shard;		   /* NULL: partitioned */
 	char *partition_shard; /* that a partitioned table names; NULL: none */
+	List *parameters;	   /* for the storage */
 	uint32 beside;
 	bool is_chosen;	   /* the statement names no shard */
 	bool awaits_place; /* a partition, whose shard depends on its bounds */
@@ -311,6 +313,8 @@ create_relation(Creation *creation, CreateStmt *statement)
 		kluster_keep_default_identity(creation->relid);
 	if (creation->partition_shard != NULL)
 		kluster_set_partition_shard(creation->relid, creation->partition_shard);
+	if (creation->parameters != NIL && kluster_follows_postgres())
+		kluster_store_parameters(creation->relid, creation->parameters, false);
 	kluster_track_creation(creation->relid);
 	if (!OidIsValid(creation->parent))
 		return;
@@ -406,6 +410,13 @@ kluster_create_table(CreateStmt *statement, const char *source, uint32 beside, K
 							 kluster_skips_existing(statement) && kluster_follows_postgres());
 	creation.distribution = kluster_take_distribution(statement);
 	named = take_shard(statement);
+	if (statement->partspec == NULL || creation.distribution != NULL)
+		creation.parameters = statement->options;
+	else if (!kluster_replaying())
+		(void) partitioned_table_reloptions(transformRelOptions((Datum) 0, statement->options, NULL,
+																namespaces, true, false),
+											true);
+	statement->options = NIL;
 	if (named != NULL && !kluster_replaying())
 		kluster_check_shard(named);
 	if (statement->partspec != NULL)

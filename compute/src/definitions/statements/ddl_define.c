@@ -20,6 +20,7 @@
 #include "base/assertion.h"
 #include "base/compat.h"
 #include "base/elevation.h"
+#include "base/relation_facts.h"
 #include "definitions/alter/ddl_domain.h"
 #include "definitions/alter/ddl_row_type.h"
 #include "definitions/distribution/partitions.h"
@@ -232,6 +233,26 @@ set_index_parameters(Oid index, const AlterTableStmt *statement)
 	return true;
 }
 
+/* For an ordinary index PostgreSQL only warns, on which scripts that give all relations to another role rely. */
+static bool
+ignores_new_owner(Oid index, const AlterTableStmt *statement)
+{
+	const AlterTableCmd *command = list_length(statement->cmds) == 1 ? linitial(statement->cmds) : NULL;
+
+	if (command == NULL || command->subtype != AT_ChangeOwner ||
+		get_rel_relkind(index) != RELKIND_PARTITIONED_INDEX ||
+		(statement->objtype != OBJECT_INDEX && statement->objtype != OBJECT_TABLE) || !is_own(index) ||
+		!(kluster_is_sharded(kluster_table_of_index(index)) ||
+		  kluster_covers_parts(kluster_table_of_index(index))) ||
+		!kluster_follows_postgres())
+		return false;
+	if (get_rolespec_oid(command->newowner, false) != kluster_owner_of(index))
+		ereport(WARNING, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
+						  errmsg("cannot change owner of index \"%s\"", get_rel_name(index)),
+						  errhint("Change the owner of its table.")));
+	return true;
+}
+
 /* PostgreSQL does not get the word CONCURRENTLY (ddl_alter.c), so it does not check this. */
 static void
 check_concurrent_detach(const KlusterCall *call, Oid relid, AlterTableStmt *statement)
@@ -287,7 +308,7 @@ alter_table(const KlusterCall *call, AlterTableStmt *statement)
 	List *typed = NIL;
 	ListCell *cell;
 
-	if (set_index_parameters(relid, statement))
+	if (set_index_parameters(relid, statement) || ignores_new_owner(relid, statement))
 		return;
 	if (OidIsValid(relid) && statement->cmds != NIL)
 		check_concurrent_detach(call, relid, statement);
@@ -335,6 +356,7 @@ drop_objects(const KlusterCall *call, DropStmt *statement)
 {
 	Oid table = kluster_table_of_concurrent_drop(statement);
 
+	kluster_prepare_drop(statement);
 	if (kluster_names_sharded(statement))
 	{
 		kluster_drop_tables(statement);
@@ -354,7 +376,7 @@ drop_objects(const KlusterCall *call, DropStmt *statement)
 static void
 alter_domain(const KlusterCall *call, AlterDomainStmt *statement)
 {
-	KlusterDomain before = kluster_domain(statement->typeName);
+	KlusterDomain before = kluster_domain(statement);
 
 	kluster_pass_on(call);
 	kluster_check_domain(&before);
@@ -433,6 +455,8 @@ create_trigger(const KlusterCall *call, const CreateTrigStmt *statement)
 	if (!OidIsValid(relid) || !kluster_is_sharded(relid))
 	{
 		kluster_pass_on(call);
+		if (statement->replace && !statement->row)
+			kluster_drop_trigger_of_parts(relid, statement->trigname);
 		return;
 	}
 	if (pg_class_aclcheck(relid, GetUserId(), ACL_TRIGGER) != ACLCHECK_OK)

@@ -3,19 +3,24 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "catalog/catalog.h"
 #include "catalog/dependency.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
+#include "storage/lmgr.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
 
 #include "base/compat.h"
 #include "definitions/keys/ddl_index.h"
+#include "definitions/log/ddl_applied.h"
 #include "definitions/statements/ddl_drop.h"
+#include "table/dump.h"
 #include "table/part.h"
+#include "table/shown/shown_list.h"
 #include "table/table_shape.h"
 
 bool
@@ -36,10 +41,14 @@ kluster_names_sharded(const DropStmt *statement)
 	return false;
 }
 
+/* Runs before the lock, because a waiting lock request already blocks others. */
 static void
-check_allowed(const RangeVar *name, Oid relid)
+check_allowed(const RangeVar *name, Oid relid, Oid former, void *argument)
 {
 	char relkind = get_rel_relkind(relid);
+
+	if (relkind == '\0')
+		return;
 
 	if (relkind != RELKIND_RELATION && relkind != RELKIND_PARTITIONED_TABLE && !kluster_is_sharded(relid))
 		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE), errmsg("\"%s\" is not a table", name->relname)));
@@ -60,6 +69,39 @@ report_missing(const RangeVar *name, bool missing_ok)
 	ereport(NOTICE, (errmsg("table \"%s\" does not exist, skipping", name->relname)));
 }
 
+/* With --clean, a dump drops the parts one by one, and then their table. No part goes with another object, such as a schema. */
+static void
+release_part(Oid relid)
+{
+	if (!OidIsValid(kluster_table_of_part(relid)) ||
+		!object_ownercheck(RelationRelationId, relid, GetUserId()))
+		return;
+	LockRelationOid(relid, AccessExclusiveLock);
+	(void) deleteDependencyRecordsForClass(RelationRelationId, relid, RelationRelationId, DEPENDENCY_AUTO);
+	CommandCounterIncrement();
+}
+
+void
+kluster_prepare_drop(const DropStmt *statement)
+{
+	bool is_foreign = statement->removeType == OBJECT_FOREIGN_TABLE;
+	ListCell *cell;
+
+	if (kluster_replaying() || !(is_foreign || statement->removeType == OBJECT_TABLE))
+		return;
+	foreach(cell, statement->objects)
+	{
+		Oid relid = RangeVarGetRelid(makeRangeVarFromNameList(lfirst(cell)), NoLock, true);
+
+		if (kluster_restores_dump())
+			release_part(relid);
+		else if (is_foreign && kluster_is_managed(relid) && !kluster_shows_parts())
+			ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
+							errmsg("\"%s\" is not a foreign table", get_rel_name(relid)),
+							errhint("Use DROP TABLE to remove a table.")));
+	}
+}
+
 void
 kluster_drop_tables(const DropStmt *statement)
 {
@@ -69,7 +111,7 @@ kluster_drop_tables(const DropStmt *statement)
 	foreach(cell, statement->objects)
 	{
 		RangeVar *name = makeRangeVarFromNameList(lfirst(cell));
-		Oid relid = RangeVarGetRelid(name, AccessExclusiveLock, true);
+		Oid relid = RangeVarGetRelidExtended(name, AccessExclusiveLock, RVR_MISSING_OK, check_allowed, NULL);
 		ObjectAddress address;
 
 		if (!OidIsValid(relid))
@@ -77,7 +119,6 @@ kluster_drop_tables(const DropStmt *statement)
 			report_missing(name, statement->missing_ok);
 			continue;
 		}
-		check_allowed(name, relid);
 		ObjectAddressSet(address, RelationRelationId, relid);
 		add_exact_object_address(&address, objects);
 	}

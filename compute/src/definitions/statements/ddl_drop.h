@@ -17,4 +17,7 @@ extern void kluster_drop_tables(const DropStmt *statement);
 /* The sharded table of the index, if it is a DROP INDEX CONCURRENTLY; otherwise InvalidOid. */
 extern Oid kluster_table_of_concurrent_drop(const DropStmt *statement);
 
+/* Before any DROP: refuses DROP FOREIGN TABLE for what users see as a table, and lets a dump drop the parts that it names. */
+extern void kluster_prepare_drop(const DropStmt *statement);
+
 #endif

@@ -33,6 +33,7 @@
 #include "definitions/tables/ddl_kept.h"
 #include "definitions/tables/ddl_typed_table.h"
 #include "table/foreign_key.h"
+#include "table/part.h"
 #include "table/table_shape.h"
 
 static void
@@ -209,7 +210,8 @@ check_persistence(Oid relid, char persistence)
 		const KlusterForeignKey *key = kluster_foreign_key(lfirst_oid(cell));
 		Oid other = persistence == RELPERSISTENCE_PERMANENT ? key->referenced : key->relid;
 
-		if (other != relid && get_rel_persistence(other) != persistence)
+		if (other != relid && !OidIsValid(kluster_table_of_part(other)) &&
+			get_rel_persistence(other) != persistence)
 			ereport(ERROR, (errcode(ERRCODE_INVALID_TABLE_DEFINITION),
 							errmsg("logged table \"%s\" would reference unlogged table \"%s\"",
 								   get_rel_name(key->relid), get_rel_name(key->referenced))));

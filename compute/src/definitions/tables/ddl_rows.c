@@ -12,6 +12,7 @@
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_inherits.h"
+#include "nodes/makefuncs.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/inval.h"
@@ -34,20 +35,14 @@
 
 /* Executes a query on the rows of a table, without those of tables that inherit from it. Returns the number of result rows. */
 static uint64
-read_rows(Oid relid, const char *select, const char *rest)
+read_rows(Oid relid, const char *select, const char *rest, Expr *filter)
 {
 	return kluster_read_as_owner(
-		relid, psprintf("SELECT %s FROM ONLY %s %s", select, kluster_quoted_name(relid), rest), NULL);
+		relid, psprintf("SELECT %s FROM ONLY %s %s", select, kluster_quoted_name(relid), rest), filter, NULL);
 }
 
-bool
-kluster_finds_rows(Oid relid, const char *locked, const char *rest)
-{
-	return kluster_find_row(relid, locked, rest, NULL);
-}
-
-bool
-kluster_find_row(Oid relid, const char *locked, const char *rest, TupleTableSlot *row)
+static bool
+find_row(Oid relid, const char *locked, const char *rest, Expr *filter, TupleTableSlot *row)
 {
 	KlusterTableShape *place = kluster_read_place(relid);
 	volatile bool found = false;
@@ -55,11 +50,11 @@ kluster_find_row(Oid relid, const char *locked, const char *rest, TupleTableSlot
 	/* MySQL would wait for this transaction itself, so the rows are locked by the query instead. */
 	if (kluster_is_shard_in_use(place))
 		return !kluster_is_new_and_empty(place) &&
-			   kluster_read_as_owner(relid, psprintf("%s FOR SHARE%s", locked, rest), row) > 0;
+			   kluster_read_as_owner(relid, psprintf("%s FOR SHARE%s", locked, rest), filter, row) > 0;
 	PG_TRY();
 	{
 		kluster_lock_writers_out(place);
-		found = kluster_read_as_owner(relid, psprintf("%s%s", locked, rest), row) > 0;
+		found = kluster_read_as_owner(relid, psprintf("%s%s", locked, rest), filter, row) > 0;
 	}
 	PG_FINALLY();
 	{
@@ -70,12 +65,22 @@ kluster_find_row(Oid relid, const char *locked, const char *rest, TupleTableSlot
 }
 
 bool
-kluster_violates(Oid relid, const char *condition)
+kluster_find_row(Oid relid, const char *locked, const char *rest, TupleTableSlot *row)
 {
-	return kluster_finds_rows(relid,
-							  psprintf("SELECT 1 FROM ONLY %s WHERE NOT (%s) LIMIT 1",
-									   kluster_quoted_name(relid), condition),
-							  "");
+	return find_row(relid, locked, rest, NULL, row);
+}
+
+bool
+kluster_finds_rows(Oid relid, const char *locked, const char *rest)
+{
+	return kluster_find_row(relid, locked, rest, NULL);
+}
+
+bool
+kluster_violates(Oid relid, Expr *condition)
+{
+	return find_row(relid, psprintf("SELECT 1 FROM ONLY %s LIMIT 1", kluster_quoted_name(relid)), "",
+					make_notclause(condition), NULL);
 }
 
 static List *
@@ -150,14 +155,13 @@ kluster_known_of_rows(Oid relid)
 	return kluster_known_of_tables(find_all_inheritors(relid, NoLock, NULL));
 }
 
-/* The condition of a CHECK constraint. */
-static char *
-condition_of(Oid relid, Oid constraint)
+Expr *
+kluster_check_condition(Oid constraint)
 {
 	HeapTuple tuple = SearchSysCache1(CONSTROID, ObjectIdGetDatum(constraint));
 	bool is_null;
 	Datum expression = SysCacheGetAttr(CONSTROID, tuple, Anum_pg_constraint_conbin, &is_null);
-	char *condition = kluster_expression_text(relid, stringToNode(TextDatumGetCString(expression)));
+	Expr *condition = stringToNode(TextDatumGetCString(expression));
 
 	ReleaseSysCache(tuple);
 	return condition;
@@ -169,9 +173,9 @@ check_constraint(Oid relid, Oid constraint, bool is_enforced)
 {
 	Relation relation;
 	const char *name = get_constraint_name(constraint);
-	const char *condition = condition_of(relid, constraint);
+	Expr *condition = kluster_check_condition(constraint);
 
-	if (is_enforced ? read_rows(relid, "1", psprintf("WHERE NOT (%s) LIMIT 1", condition)) == 0
+	if (is_enforced ? read_rows(relid, "1", "LIMIT 1", make_notclause(condition)) == 0
 					: !kluster_violates(relid, condition))
 		return;
 	relation = relation_open(relid, NoLock);
@@ -196,7 +200,7 @@ check_domain(Oid relid, Form_pg_attribute column)
 							  format_type_extended(base, modifier,
 												   FORMAT_TYPE_TYPEMOD_GIVEN | FORMAT_TYPE_FORCE_QUALIFY),
 							  format_type_be_qualified(column->atttypid)),
-					 "");
+					 "", NULL);
 }
 
 /*
@@ -208,7 +212,7 @@ check_readable(Oid relid, Form_pg_attribute column)
 {
 	const char *name = quote_identifier(NameStr(column->attname));
 
-	(void) read_rows(relid, "1", psprintf("WHERE %s IS NOT NULL AND %s::text IS NULL", name, name));
+	(void) read_rows(relid, "1", psprintf("WHERE %s IS NOT NULL AND %s::text IS NULL", name, name), NULL);
 }
 
 static void
@@ -260,8 +264,7 @@ belongs(Oid partition)
 	Expr *condition = get_partition_qual_relid(partition);
 
 	/* If the default partition is the only one, it accepts everything. */
-	return condition == NULL ||
-		   !kluster_violates(partition, kluster_expression_text(partition, (Node *) condition));
+	return condition == NULL || !kluster_violates(partition, condition);
 }
 
 /*

@@ -11,7 +11,7 @@
 #include "postgres.h"
 
 #include "executor/tuptable.h"
-#include "nodes/pg_list.h"
+#include "nodes/primnodes.h"
 
 /* What was known of the rows of one table before a statement. */
 typedef struct KlusterKnown
@@ -33,7 +33,10 @@ extern bool kluster_finds_rows(Oid relid, const char *locked, const char *rest);
 extern bool kluster_find_row(Oid relid, const char *locked, const char *rest, TupleTableSlot *row);
 
 /* Is the condition false for any row? Not for partitioned tables themselves. */
-extern bool kluster_violates(Oid relid, const char *condition);
+extern bool kluster_violates(Oid relid, Expr *condition);
+
+/* The condition of a CHECK constraint. */
+extern Expr *kluster_check_condition(Oid constraint);
 
 /* The validated CHECK constraints of a table or of a domain. Pass InvalidOid for the other one. */
 extern List *kluster_valid_checks(Oid relid, Oid domain);

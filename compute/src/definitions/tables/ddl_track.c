@@ -9,7 +9,6 @@
 #include "access/xact.h"
 #include "catalog/dependency.h"
 #include "catalog/index.h"
-#include "catalog/namespace.h"
 #include "catalog/objectaccess.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
@@ -18,10 +17,8 @@
 #include "common/pg_prng.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
-#include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
-#include "utils/rls.h"
 #include "utils/syscache.h"
 
 #include "base/assertion.h"
@@ -369,20 +366,13 @@ require_dropped(Oid table)
 				 "Drop the table, or detach the partition. ALTER TABLE ... SET SCHEMA brings all partitions into the schema of the table.")));
 }
 
-/* These settings begin the script of pg_dump. With --clean it drops the partitions one by one, and then their table. */
-static bool
-restores_dump(void)
-{
-	return namespace_search_path[0] == '\0' && !check_function_bodies && !row_security;
-}
-
 static void
 note_table_drop(Oid relid)
 {
 	Oid table = kluster_table_of_part(relid);
 
 	KLUSTER_ASSERT(kluster_has_exclusive_lock(relid));
-	if (OidIsValid(table) && !kluster_manages_parts() && !restores_dump())
+	if (OidIsValid(table) && !kluster_manages_parts())
 		kluster_check_when_settled(require_dropped, table);
 	kluster_drop_at_shards(kluster_read_place(relid));
 }

@@ -7,6 +7,7 @@
 #include "executor/executor.h"
 #include "executor/tstoreReceiver.h"
 #include "miscadmin.h"
+#include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/planner.h"
 #include "tcop/tcopprot.h"
@@ -55,13 +56,15 @@ waive_privileges(Node *node, void *relid)
 
 /* Without the hook of the planner, which would add the policies of the table. The queries of functions still get theirs. */
 static PlannedStmt *
-plan_for_all_rows(Oid relid, const char *sql)
+plan_for_all_rows(Oid relid, const char *sql, Expr *filter)
 {
 	Query *query =
 		linitial_node(Query, pg_analyze_and_rewrite_fixedparams(linitial_node(RawStmt, pg_parse_query(sql)),
 																sql, NULL, 0, NULL));
 
 	KLUSTER_ASSERT(query->commandType == CMD_SELECT);
+	if (filter != NULL)
+		query->jointree->quals = make_and_qual(query->jointree->quals, (Node *) copyObject(filter));
 	(void) waive_privileges((Node *) query, &relid);
 	return standard_planner(query, sql, 0, NULL);
 }
@@ -98,7 +101,7 @@ set_for_now(const char *setting, const char *value)
 }
 
 uint64
-kluster_read_as_owner(Oid relid, const char *sql, TupleTableSlot *row)
+kluster_read_as_owner(Oid relid, const char *sql, Expr *filter, TupleTableSlot *row)
 {
 	int settings = NewGUCNestLevel();
 	bool found;
@@ -115,7 +118,7 @@ kluster_read_as_owner(Oid relid, const char *sql, TupleTableSlot *row)
 	PushActiveSnapshot(GetTransactionSnapshot());
 	GetUserIdAndSecContext(&user, &context);
 	kluster_become_owner(relid);
-	found = run(plan_for_all_rows(relid, sql), sql, row);
+	found = run(plan_for_all_rows(relid, sql, filter), sql, row);
 	SetUserIdAndSecContext(user, context);
 	PopActiveSnapshot();
 	AtEOXact_GUC(true, settings);

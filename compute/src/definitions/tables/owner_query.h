@@ -10,9 +10,10 @@
 
 /*
  * Executes a SELECT on all rows of the table, whatever its privileges and policies are. Returns 1 if there is a row, otherwise 0.
- * `row` gets it, unless it is NULL.
+ * `row` gets it, unless it is NULL. `filter`: NULL, or a further condition on the first table. The text of a stored
+ * expression would not always be parsed to the same tree.
  */
-extern uint64 kluster_read_as_owner(Oid relid, const char *sql, TupleTableSlot *row);
+extern uint64 kluster_read_as_owner(Oid relid, const char *sql, Expr *filter, TupleTableSlot *row);
 
 /* Continues with the role for such a query. Restore the former one with SetUserIdAndSecContext(). */
 extern void kluster_become_owner(Oid relid);

@@ -1,30 +1,42 @@
 /*
- * list_wish.c: finds out whether a query on the catalogs wants to see the parts of distributed tables.
+ * list_wish.c: finds out what a statement on the catalogs wants to see of distributed tables.
  */
 #include "postgres.h"
 
+#include "access/transam.h"
 #include "catalog/pg_class.h"
-#include "catalog/pg_collation.h"
 #include "catalog/pg_foreign_table.h"
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_partitioned_table.h"
 #include "catalog/pg_type.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
 #include "parser/parsetree.h"
-#include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 
-#include "base/sibling_column.h"
-#include "table/part.h"
 #include "table/shown/list_wish.h"
+
+/* No relation has it, so only a negation accepts it. */
+#define OTHER_KIND '-'
+
+typedef struct Findings
+{
+	KlusterListWish wish;
+	bool reads_kind; /* in another way than by a test */
+	bool names_relation;
+	bool needs_ordinary;	/* a test would miss the table if it were partitioned */
+	bool needs_partitioned; /* a condition looks for this kind */
+	bool reads_partition_keys;
+} Findings;
 
 typedef struct Search
 {
-	KlusterListWish *wish;
-	const Query *query;
-	bool selects; /* false in the output, and in conditions that leave out what they describe */
+	Findings *found;
+	List *queries; /* around the expression, the innermost first */
+	bool selects;  /* false in the output of a list, and in conditions that leave out what they describe */
+	bool is_exact; /* in an operand of = */
 } Search;
 
 /* The parts have the sizes and the counters, so a sum would be wrong without them. */
@@ -43,7 +55,8 @@ can_be_name(Oid type)
 {
 	Oid base = getBaseType(type_is_array(type) ? get_element_type(type) : type);
 
-	return base == NAMEOID || base == TEXTOID || base == VARCHAROID || base == REGCLASSOID || type == OIDOID;
+	return base == NAMEOID || base == TEXTOID || base == VARCHAROID || base == REGCLASSOID ||
+		   base == REGNAMESPACEOID || type == OIDOID;
 }
 
 /* Such as 'orders_p%', '_p[0-9]+' and '%_p0', or a piece to which the query appends the number. */
@@ -58,133 +71,229 @@ is_pattern_of_parts(const char *text)
 }
 
 static void
-add_constant(const Search *search, Const *value)
+wish_parts(const Search *search, bool does, KlusterWishedParts parts)
+{
+	if (does)
+		search->found->wish.parts = Max(search->found->wish.parts, parts);
+}
+
+/* Returns whether it may name something that lists leave out. */
+static bool
+examine_constant(const Search *search, const Const *value)
 {
 	Oid output;
 	bool is_long;
 	char *text;
 
-	if (value->consttype == OIDOID || value->consttype == REGCLASSOID)
-	{
-		if (OidIsValid(kluster_table_of_part(DatumGetObjectId(value->constvalue))))
-			search->wish->names = list_append_unique(search->wish->names, value);
-		return;
-	}
+	if (value->consttype == OIDOID)
+		return DatumGetObjectId(value->constvalue) >= FirstNormalObjectId;
 	getTypeOutputInfo(value->consttype, &output, &is_long);
 	text = OidOutputFunctionCall(output, value->constvalue);
-	search->wish->all_parts |= search->selects && is_pattern_of_parts(text);
-	if (strstr(text, "_p") != NULL)
-		search->wish->names = list_append_unique(search->wish->names, value);
+	wish_parts(search, search->selects && !search->is_exact && is_pattern_of_parts(text), KLUSTER_ALL_PARTS);
+	return value->consttype == REGCLASSOID || strstr(text, "_p") != NULL || strstr(text, "kluster") != NULL;
+}
+
+static RangeTblEntry *
+source_of(const Search *search, const Var *column)
+{
+	return rt_fetch(column->varno, list_nth_node(Query, search->queries, column->varlevelsup)->rtable);
+}
+
+static bool
+is_column(const Search *search, const Node *node, AttrNumber of_pg_class)
+{
+	const Var *column = (const Var *) node;
+
+	return IsA(node, Var) && column->varattno == of_pg_class &&
+		   source_of(search, column)->relid == RelationRelationId;
+}
+
+static bool
+reads_more_than_one(Node *node, void *argument)
+{
+	Var **column = argument;
+
+	if (node == NULL)
+		return false;
+	if (!IsA(node, Var))
+		return IsA(node, SubLink) || IsA(node, Aggref) || IsA(node, GroupingFunc) ||
+			   expression_tree_walker(node, reads_more_than_one, argument);
+	if (*column == NULL)
+		*column = (Var *) node;
+	return (*column)->vartype != CHAROID || !equal(*column, node);
+}
+
+/* A condition on nothing but relkind, which may come from a subquery or view. */
+static bool
+is_test_of_kind(const Search *search, Node *node)
+{
+	Var *column = NULL;
+
+	return (IsA(node, OpExpr) || IsA(node, ScalarArrayOpExpr) || IsA(node, BoolExpr) ||
+			IsA(node, CaseExpr)) &&
+		   exprType(node) == BOOLOID && !reads_more_than_one(node, &column) && column != NULL &&
+		   strcmp(get_rte_attribute_name(source_of(search, column), column->varattno), "relkind") == 0;
+}
+
+static Node *
+with_kind(Node *node, void *kind)
+{
+	return node != NULL && IsA(node, Var) ? copyObject((Node *) kind)
+										  : expression_tree_mutator(node, with_kind, kind);
+}
+
+/* `otherwise`: the answer if it depends on a parameter. */
+static bool
+accepts(Node *test, char kind, bool otherwise)
+{
+	Const *result =
+		(Const *) eval_const_expressions(NULL, with_kind(test, makeConst(CHAROID, -1, InvalidOid, 1,
+																		 CharGetDatum(kind), false, true)));
+
+	return IsA(result, Const) ? !result->constisnull && DatumGetBool(result->constvalue) : otherwise;
+}
+
+static void
+examine_test(const Search *search, Node *test, char ordinary_kind, char partitioned_kind)
+{
+	bool ordinary = accepts(test, ordinary_kind, true);
+	bool partitioned = accepts(test, partitioned_kind, false);
+
+	search->found->wish.is_list |= ordinary;
+	search->found->needs_ordinary |= ordinary && !partitioned;
+	search->found->needs_partitioned |=
+		search->selects && ordinary != partitioned && ordinary == accepts(test, OTHER_KIND, false);
+}
+
+static void
+enter_operator(Search *search, Oid operator, List * operands)
+{
+	const char *name = get_opname(operator);
+	Node *left = linitial(operands);
+	Node *right = llast(operands);
+	bool is_false =
+		IsA(right, Const) && exprType(right) == BOOLOID && !DatumGetBool(castNode(Const, right)->constvalue);
+
+	search->is_exact = strcmp(name, "=") == 0;
+	search->selects &= name[0] != '!' && strcmp(name, "<>") != 0 && !is_false;
+	search->found->names_relation |=
+		search->is_exact && !contain_var_clause(right) && list_length(search->queries) == 1 &&
+		(is_column(search, left, Anum_pg_class_oid) || is_column(search, left, Anum_pg_class_relname));
+}
+
+static bool
+is_negation(Node *node)
+{
+	if (IsA(node, BooleanTest))
+		return castNode(BooleanTest, node)->booltesttype == IS_FALSE ||
+			   castNode(BooleanTest, node)->booltesttype == IS_NOT_TRUE;
+	return is_notclause(node) || (IsA(node, NullTest) && castNode(NullTest, node)->nulltesttype == IS_NULL);
+}
+
+static bool
+has_rows_of_relations(const Query *query)
+{
+	ListCell *cell;
+
+	foreach(cell, query == NULL ? NIL : query->rtable)
+	{
+		const RangeTblEntry *entry = lfirst(cell);
+
+		if (entry->relid == RelationRelationId || entry->rtekind == RTE_CTE ||
+			has_rows_of_relations(entry->subquery))
+			return true;
+	}
+	return false;
+}
+
+static void
+examine_source(const Search *search, Oid relid)
+{
+	wish_parts(search, relid == ForeignTableRelationId || (search->selects && relid == InheritsRelationId),
+			   KLUSTER_ALL_PARTS);
+	search->found->reads_partition_keys |= relid == PartitionedRelationId;
+}
+
+/* May change the search for the nodes below. */
+static void
+examine(Search *search, Node *node)
+{
+	Findings *found = search->found;
+
+	if (IsA(node, RangeTblRef))
+		examine_source(search, rt_fetch(castNode(RangeTblRef, node)->rtindex,
+										linitial_node(Query, search->queries)->rtable)
+								   ->relid);
+	else if (IsA(node, Var))
+	{
+		examine_source(search, source_of(search, (Var *) node)->relid);
+		wish_parts(search, search->selects && is_column(search, node, Anum_pg_class_relispartition),
+				   KLUSTER_PARTS_OF_ROOTS);
+		found->reads_kind |= is_column(search, node, Anum_pg_class_relkind);
+	}
+	else if (IsA(node, FuncExpr))
+	{
+		wish_parts(search, needs_parts(castNode(FuncExpr, node)->funcid), KLUSTER_ALL_PARTS);
+		found->reads_partition_keys |= castNode(FuncExpr, node)->funcid == F_PG_GET_PARTKEYDEF;
+		search->is_exact &=
+			list_length(castNode(FuncExpr, node)->args) == 1 && !castNode(FuncExpr, node)->funcvariadic;
+	}
+	else if (IsA(node, OpExpr))
+		enter_operator(search, castNode(OpExpr, node)->opno, castNode(OpExpr, node)->args);
+	else if (IsA(node, ScalarArrayOpExpr))
+		enter_operator(search, castNode(ScalarArrayOpExpr, node)->opno,
+					   castNode(ScalarArrayOpExpr, node)->args);
+	else if (IsA(node, Const) ? !castNode(Const, node)->constisnull && can_be_name(exprType(node)) &&
+									examine_constant(search, (Const *) node)
+							  : IsA(node, Param) && castNode(Param, node)->paramkind == PARAM_EXTERN &&
+									can_be_name(exprType(node)))
+		found->wish.names = list_append_unique(found->wish.names, node);
+	else if (is_negation(node) ||
+			 (IsA(node, TargetEntry) && has_rows_of_relations(linitial(search->queries))))
+		search->selects = false;
 }
 
 static bool
 visit(Node *node, void *argument)
 {
 	Search search = *(Search *) argument;
-	KlusterListWish *wish = search.wish;
 
 	if (node == NULL)
 		return false;
-	if (IsA(node, RangeTblEntry))
-	{
-		Oid relid = castNode(RangeTblEntry, node)->relid;
-
-		wish->all_parts |= relid == ForeignTableRelationId || (search.selects && relid == InheritsRelationId);
-		wish->partition_keys |= relid == PartitionedRelationId;
-		return false;
-	}
 	if (IsA(node, Query))
 	{
-		search.query = (Query *) node;
-		return query_tree_walker((Query *) node, visit, &search,
-								 QTW_EXAMINE_RTES_BEFORE | QTW_IGNORE_JOINALIASES);
+		search.queries = lcons(node, list_copy(search.queries));
+		return query_tree_walker((Query *) node, visit, &search, QTW_IGNORE_JOINALIASES);
 	}
-	if (IsA(node, Var))
+	if (IsA(node, JoinExpr) && castNode(JoinExpr, node)->jointype == JOIN_LEFT)
 	{
-		const Var *column = (const Var *) node;
-
-		wish->all_parts |= search.selects && column->varlevelsup == 0 &&
-						   column->varattno == Anum_pg_class_relispartition &&
-						   rt_fetch(column->varno, search.query->rtable)->relid == RelationRelationId;
-	}
-	else if (IsA(node, FuncExpr))
-	{
-		wish->all_parts |= needs_parts(castNode(FuncExpr, node)->funcid);
-		wish->partition_keys |= castNode(FuncExpr, node)->funcid == F_PG_GET_PARTKEYDEF;
-	}
-	else if (IsA(node, Const) && !castNode(Const, node)->constisnull && can_be_name(exprType(node)))
-		add_constant(&search, (Const *) node);
-	else if (IsA(node, Param) && castNode(Param, node)->paramkind == PARAM_EXTERN &&
-			 can_be_name(exprType(node)))
-		wish->names = list_append_unique(wish->names, node);
-	else if (IsA(node, TargetEntry) || is_notclause(node))
+		(void) visit(castNode(JoinExpr, node)->larg, &search);
 		search.selects = false;
+		return visit(castNode(JoinExpr, node)->rarg, &search) ||
+			   visit(castNode(JoinExpr, node)->quals, &search);
+	}
+	if (is_test_of_kind(&search, node))
+	{
+		examine_test(&search, node, RELKIND_RELATION, RELKIND_PARTITIONED_TABLE);
+		examine_test(&search, node, RELKIND_INDEX, RELKIND_PARTITIONED_INDEX);
+		return false;
+	}
+	examine(&search, node);
 	return expression_tree_walker(node, visit, &search);
 }
 
-void
-kluster_add_list_wish(KlusterListWish *wish, Query *query)
+KlusterListWish
+kluster_list_wish(Query *query)
 {
-	wish->names = list_copy(wish->names);
-	(void) visit((Node *) query, &(Search){wish, NULL, true});
-}
+	Findings found = {.wish.parts = KLUSTER_NAMED_PARTS};
+	KlusterListWish *wish = &found.wish;
 
-static Expr *
-as_text(Expr *value)
-{
-	CoerceViaIO *cast = makeNode(CoerceViaIO);
-
-	cast->arg = copyObject(value);
-	if (exprType((Node *) value) == OIDOID)
-		cast->arg = (Expr *) makeRelabelType(cast->arg, REGCLASSOID, -1, InvalidOid, COERCE_EXPLICIT_CAST);
-	cast->resulttype = TEXTOID;
-	cast->resultcollid = C_COLLATION_OID;
-	cast->coerceformat = COERCE_EXPLICIT_CAST;
-	return (Expr *) cast;
-}
-
-/* The name may be qualified, or in an array or a pattern. */
-static Expr *
-contains(Expr *value, Expr *name)
-{
-	FuncExpr *position = makeFuncExpr(F_STRPOS, INT4OID, list_make2(as_text(value), as_text(name)),
-									  InvalidOid, C_COLLATION_OID, COERCE_EXPLICIT_CALL);
-
-	return (Expr *) makeFuncExpr(F_BOOL_INT4, BOOLOID, list_make1(position), InvalidOid, InvalidOid,
-								 COERCE_EXPLICIT_CAST);
-}
-
-static Expr *
-wishes_name(const KlusterListWish *wish, Expr *name)
-{
-	BooleanTest *test = makeNode(BooleanTest);
-	ListCell *cell;
-
-	test->booltesttype = IS_TRUE;
-	test->arg = (Expr *) makeBoolConst(wish->all_parts, false);
-	foreach(cell, wish->all_parts ? NIL : wish->names)
-		test->arg = make_orclause(list_make2(test->arg, contains(lfirst(cell), name)));
-	return (Expr *) test;
-}
-
-Expr *
-kluster_wishes_part(const KlusterListWish *wish, const Var *kind)
-{
-	Var *name = kluster_sibling_oid(kind, Anum_pg_class_relname);
-
-	name->vartype = NAMEOID;
-	name->varcollid = C_COLLATION_OID;
-	return wishes_name(wish, (Expr *) name);
-}
-
-Expr *
-kluster_wishes_part_with_oid(const KlusterListWish *wish, Expr *oid)
-{
-	/* The name without its schema and quotes. */
-	Const *pattern =
-		makeConst(TEXTOID, -1, C_COLLATION_OID, -1, CStringGetTextDatum("([^.\"]+)\"?$"), false, false);
-
-	return wishes_name(wish, (Expr *) makeFuncExpr(F_SUBSTRING_TEXT_TEXT, TEXTOID,
-												   list_make2(as_text(oid), pattern), C_COLLATION_OID,
-												   C_COLLATION_OID, COERCE_EXPLICIT_CALL));
+	(void) visit((Node *) query, &(Search){.found = &found, .selects = true});
+	/* The test may come later: on a translation of the kind, or in the client. */
+	wish->is_list |= found.reads_kind && !found.needs_partitioned && !found.names_relation;
+	if (wish->parts == KLUSTER_NAMED_PARTS)
+		wish->as_ordinary = wish->is_list && (found.needs_ordinary || !found.reads_partition_keys);
+	else
+		wish->as_ordinary = found.needs_ordinary && !found.needs_partitioned;
+	return *wish;
 }

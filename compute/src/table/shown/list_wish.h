@@ -1,5 +1,6 @@
 /*
- * list_wish.h: finds out whether a query on the catalogs wants to see the parts of distributed tables.
+ * list_wish.h: finds out what a statement on the catalogs wants to see of distributed tables. The answer holds for all its subqueries
+ * and views.
  */
 #ifndef KLUSTER_LIST_WISH_H
 #define KLUSTER_LIST_WISH_H
@@ -8,20 +9,21 @@
 
 #include "nodes/parsenodes.h"
 
+typedef enum KlusterWishedParts
+{
+	KLUSTER_NAMED_PARTS,
+	KLUSTER_PARTS_OF_ROOTS, /* it asks for all partitions. A distributed table that is one itself stands for its parts */
+	KLUSTER_ALL_PARTS
+} KlusterWishedParts;
+
 typedef struct KlusterListWish
 {
-	bool all_parts;		 /* it asks for partitions, or for their storage */
-	bool partition_keys; /* it describes how tables are partitioned */
-	List *names;		 /* constants and parameters that may contain the name of a part */
+	bool is_list;	  /* it tells tables or indexes from other relations by pg_class.relkind */
+	bool as_ordinary; /* it is a list that does not tell partitioned tables from their partitions */
+	KlusterWishedParts parts;
+	List *names; /* constants and parameters that may name a part, or the schema of the extension */
 } KlusterListWish;
 
-/* Adds what the query and its subqueries ask for. */
-extern void kluster_add_list_wish(KlusterListWish *wish, Query *query);
-
-/* The condition under which the query sees a part. `kind`: the column relkind of the part's row. */
-extern Expr *kluster_wishes_part(const KlusterListWish *wish, const Var *kind);
-
-/* The same for a row of another catalog. */
-extern Expr *kluster_wishes_part_with_oid(const KlusterListWish *wish, Expr *oid);
+extern KlusterListWish kluster_list_wish(Query *query);
 
 #endif

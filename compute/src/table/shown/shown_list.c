@@ -1,27 +1,33 @@
 /*
- * shown_list.c: lists of tables have each distributed table once, and none of its parts.
+ * shown_list.c: hides the rows of the catalogs that the user has not made.
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "catalog/index.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_collation.h"
+#include "catalog/pg_constraint.h"
+#include "catalog/pg_inherits.h"
+#include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
 #include "fmgr.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
-#include "optimizer/optimizer.h"
+#include "parser/parse_func.h"
 #include "parser/parsetree.h"
+#include "utils/builtins.h"
 #include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+#include "utils/syscache.h"
+#include "utils/typcache.h"
 
-#include "base/sibling_column.h"
 #include "table/dump.h"
 #include "table/part.h"
-#include "table/shown/list_wish.h"
-#include "table/shown/shown_copy.h"
 #include "table/shown/shown_list.h"
 
-/* No relation of PostgreSQL has this kind. */
-#define KIND_OF_PART '-'
+#define OWN_SCHEMA "kluster"
 
 bool
 kluster_shows_parts(void)
@@ -29,262 +35,184 @@ kluster_shows_parts(void)
 	return kluster_is_dump() || kluster_shows_foreign_tables() || kluster_manages_parts();
 }
 
-PG_FUNCTION_INFO_V1(kluster_listed_kind);
+static bool
+is_in_word(char letter)
+{
+	return isalnum((unsigned char) letter) || letter == '_' || IS_HIGHBIT_SET(letter);
+}
+
+/* The name may be qualified, or in an array or a pattern. */
+static bool
+is_named(const char *name, const char *names)
+{
+	for (const char *at = names; name != NULL && (at = strstr(at, name)) != NULL; at++)
+		if ((at == names || !is_in_word(at[-1])) && !is_in_word(at[strlen(name)]))
+			return true;
+	return false;
+}
+
+static bool
+lists_part(Oid relid, KlusterWishedParts parts, const char *names)
+{
+	Oid part = get_rel_relkind(relid) == RELKIND_PARTITIONED_INDEX ? IndexGetRelation(relid, true) : relid;
+	Oid table = parts == KLUSTER_ALL_PARTS ? InvalidOid : kluster_table_of_part(part);
+
+	return !OidIsValid(table) || (parts == KLUSTER_PARTS_OF_ROOTS && !get_rel_relispartition(table)) ||
+		   is_named(get_rel_name(part), names) || is_named(get_rel_name(relid), names);
+}
+
+static bool
+lists_constraint(Oid constraint, KlusterWishedParts parts, const char *names)
+{
+	HeapTuple row = SearchSysCacheCopy1(CONSTROID, ObjectIdGetDatum(constraint));
+	Form_pg_constraint form = row == NULL ? NULL : (Form_pg_constraint) GETSTRUCT(row);
+
+	if (form == NULL)
+		return true;
+	/* Errors name the key of a part, which is also the name of its index. */
+	if (form->contype == CONSTRAINT_PRIMARY || form->contype == CONSTRAINT_UNIQUE)
+		return lists_part(form->conindid, parts, names);
+	return lists_part(form->conrelid, parts, names) && lists_part(form->confrelid, parts, names);
+}
+
+PG_FUNCTION_INFO_V1(kluster_is_listed);
 
 Datum
-kluster_listed_kind(PG_FUNCTION_ARGS)
+kluster_is_listed(PG_FUNCTION_ARGS)
 {
-	Oid relid = PG_GETARG_OID(0);
-	char kind = PG_GETARG_CHAR(1);
+	Oid object = PG_GETARG_OID(1);
+	KlusterWishedParts parts = (KlusterWishedParts) PG_GETARG_INT32(2);
+	const char *names = text_to_cstring(PG_GETARG_TEXT_PP(3));
 
-	if (kluster_shows_parts())
-		PG_RETURN_CHAR(kind);
-	if (kind == RELKIND_PARTITIONED_TABLE && kluster_is_distributed(relid))
-		PG_RETURN_CHAR(RELKIND_RELATION);
-	if (kind == RELKIND_PARTITIONED_INDEX && kluster_is_distributed(IndexGetRelation(relid, true)))
-		PG_RETURN_CHAR(RELKIND_INDEX);
-	PG_RETURN_CHAR(kind == RELKIND_RELATION && OidIsValid(kluster_table_of_part(relid)) ? KIND_OF_PART
-																						: kind);
+	if (PG_GETARG_OID(0) == ConstraintRelationId)
+		PG_RETURN_BOOL(lists_constraint(object, parts, names));
+	if (get_rel_namespace(object) == get_namespace_oid(OWN_SCHEMA, true))
+		PG_RETURN_BOOL(get_rel_relkind(object) == RELKIND_VIEW || is_named(OWN_SCHEMA, names));
+	PG_RETURN_BOOL(lists_part(object, parts, names));
 }
 
-/* One level of a query. */
-typedef struct Listing
+typedef struct Hiding
 {
-	Query *query;
-	const struct Listing *outer;
-	KlusterListWish wish;
-	Oid function;
-	List *conditions; /* on its own columns relkind, as they were written */
-} Listing;
+	const KlusterListWish *wish;
+	Oid function; /* kluster.is_listed() */
+} Hiding;
 
 static Expr *
-letter(char kind)
+as_text(Expr *value)
 {
-	return (Expr *) makeConst(CHAROID, -1, InvalidOid, 1, CharGetDatum(kind), false, true);
-}
+	CoerceViaIO *cast = makeNode(CoerceViaIO);
 
-static Expr *
-is_letter(Expr *value, char kind)
-{
-	return (Expr *) makeFuncExpr(F_CHAREQ, BOOLOID, list_make2(value, letter(kind)), InvalidOid, InvalidOid,
-								 COERCE_EXPLICIT_CALL);
+	cast->arg = copyObject(value);
+	if (exprType((Node *) value) == OIDOID)
+		cast->arg = (Expr *) makeRelabelType(cast->arg, REGCLASSOID, -1, InvalidOid, COERCE_EXPLICIT_CAST);
+	cast->resulttype = TEXTOID;
+	cast->resultcollid = C_COLLATION_OID;
+	cast->coerceformat = COERCE_EXPLICIT_CAST;
+	return (Expr *) cast;
 }
 
 static Expr *
-choice(Expr *condition, Expr *result, Expr *otherwise)
+all_names(const KlusterListWish *wish)
 {
-	CaseExpr *expression = makeNode(CaseExpr);
-	CaseWhen *when = makeNode(CaseWhen);
-
-	when->expr = condition;
-	when->result = result;
-	expression->casetype = exprType((Node *) result);
-	expression->args = list_make1(when);
-	expression->defresult = otherwise;
-	return (Expr *) copyObject(expression);
-}
-
-static Expr *
-but_not(Expr *condition, Expr *exception)
-{
-	return make_andclause(list_make2(condition, make_notclause(exception)));
-}
-
-static Expr *
-listed(const Listing *listing, Var *kind)
-{
-	return (Expr *) makeFuncExpr(listing->function, CHAROID,
-								 list_make2(kluster_sibling_oid(kind, Anum_pg_class_oid), kind), InvalidOid,
-								 InvalidOid, COERCE_EXPLICIT_CALL);
-}
-
-static bool
-reads_more_than_one(Node *node, void *argument)
-{
-	Var **column = argument;
-
-	if (node == NULL)
-		return false;
-	if (!IsA(node, Var))
-		return IsA(node, SubLink) || IsA(node, Aggref) || IsA(node, GroupingFunc) ||
-			   expression_tree_walker(node, reads_more_than_one, argument);
-	if (*column == NULL)
-		*column = (Var *) node;
-	return (*column)->vartype != CHAROID || !equal(*column, node);
-}
-
-/* NULL unless the node is a condition on one column of type "char". The condition of a join must keep its form. */
-static Var *
-tested_column(Node *node)
-{
-	Var *column = NULL;
-
-	if (node == NULL ||
-		!(IsA(node, OpExpr) || IsA(node, ScalarArrayOpExpr) || IsA(node, BoolExpr) || IsA(node, CaseExpr)))
-		return NULL;
-	return exprType(node) != BOOLOID || reads_more_than_one(node, &column) || contain_volatile_functions(node)
-			   ? NULL
-			   : column;
-}
-
-static Node *
-with_kind(Node *node, void *kind)
-{
-	return node != NULL && IsA(node, Var) ? copyObject((Node *) kind)
-										  : expression_tree_mutator(node, with_kind, kind);
-}
-
-static Expr *
-accepts(Node *condition, Expr *kind)
-{
-	return (Expr *) with_kind(condition, kind);
-}
-
-static const Listing *
-level_above(const Listing *listing, Index levels)
-{
-	return listing == NULL || levels == 0 ? listing : level_above(listing->outer, levels - 1);
-}
-
-static bool
-is_kind(const Listing *listing, const Var *column)
-{
-	const Listing *level = level_above(listing, column->varlevelsup);
-
-	return level != NULL && column->varattno == Anum_pg_class_relkind &&
-		   rt_fetch(column->varno, level->query->rtable)->relid == RelationRelationId;
-}
-
-/* The planner reduces it to the written condition if that accepts neither tables nor indexes. */
-static Expr *
-listing_condition(const Listing *listing, Node *condition, Var *kind)
-{
-	Expr *written = (Expr *) condition;
-	Expr *is_list = make_orclause(
-		list_make2(accepts(condition, letter(RELKIND_RELATION)), accepts(condition, letter(RELKIND_INDEX))));
-	Expr *for_part = make_andclause(list_make2(written, kluster_wishes_part(&listing->wish, kind)));
-	Expr *for_other = make_orclause(list_make2(written, accepts(condition, listed(listing, kind))));
-
-	/* A query about partitions uses relkind <> 'p' to tell them from their table. */
-	if (listing->wish.all_parts)
-		is_list = but_not(is_list, accepts(condition, letter(KIND_OF_PART)));
-	return choice(is_list, choice(is_letter(listed(listing, kind), KIND_OF_PART), for_part, for_other),
-				  written);
-}
-
-/* The output of a subquery, view or WITH query from which the column has pg_class.relkind; otherwise NULL. */
-static TargetEntry *
-source_of_kind(const Listing *listing, const Var *column)
-{
-	const Listing *level = level_above(listing, column->varlevelsup);
-	RangeTblEntry *entry = level == NULL ? NULL : rt_fetch(column->varno, level->query->rtable);
-	Listing inner = {.query = entry == NULL ? NULL : entry->subquery};
-	TargetEntry *output;
+	List *texts =
+		list_make1(makeConst(TEXTOID, -1, C_COLLATION_OID, -1, CStringGetTextDatum(" "), false, false));
 	ListCell *cell;
 
-	if (entry != NULL && entry->rtekind == RTE_CTE &&
-		(level = level_above(level, entry->ctelevelsup)) != NULL)
-		foreach(cell, level->query->cteList)
-			if (strcmp(lfirst_node(CommonTableExpr, cell)->ctename, entry->ctename) == 0)
-				inner.query = castNode(Query, lfirst_node(CommonTableExpr, cell)->ctequery);
-	if (inner.query == NULL || inner.query->commandType != CMD_SELECT || inner.query->setOperations != NULL ||
-		inner.query->groupingSets != NIL)
+	foreach(cell, wish->names)
+		texts = lappend(texts, as_text(lfirst(cell)));
+	return wish->names == NIL ? linitial(texts)
+							  : (Expr *) makeFuncExpr(F_CONCAT_WS, TEXTOID, texts, C_COLLATION_OID,
+													  C_COLLATION_OID, COERCE_EXPLICIT_CALL);
+}
+
+static Expr *
+number(Oid type, uint32 value)
+{
+	return (Expr *) makeConst(type, -1, InvalidOid, sizeof(value), UInt32GetDatum(value), false, true);
+}
+
+static Expr *
+column(int source, AttrNumber attribute, Oid type)
+{
+	return (Expr *) makeVar(source, attribute, type, -1, InvalidOid, 0);
+}
+
+static Expr *
+has_oid(int source, AttrNumber attribute, Oid value)
+{
+	return make_opclause(lookup_type_cache(OIDOID, TYPECACHE_EQ_OPR)->eq_opr, BOOLOID, false,
+						 column(source, attribute, OIDOID), number(OIDOID, value), InvalidOid, InvalidOid);
+}
+
+/* `is_suspect` spares most rows the call, and tells the planner how few are hidden. */
+static Expr *
+is_listed(const Hiding *hiding, Expr *is_suspect, Oid catalog, Expr *object)
+{
+	List *arguments = list_make4(number(OIDOID, catalog), object, number(INT4OID, hiding->wish->parts),
+								 all_names(hiding->wish));
+
+	return make_orclause(
+		list_make2(make_notclause(is_suspect), makeFuncExpr(hiding->function, BOOLOID, arguments, InvalidOid,
+															C_COLLATION_OID, COERCE_EXPLICIT_CALL)));
+}
+
+/* NULL: all rows are visible. */
+static Expr *
+filter_of(const Hiding *hiding, Oid catalog, int source)
+{
+	if (catalog == RelationRelationId && hiding->wish->is_list)
+		return is_listed(hiding,
+						 make_orclause(list_make2(column(source, Anum_pg_class_relispartition, BOOLOID),
+												  has_oid(source, Anum_pg_class_relnamespace,
+														  get_func_namespace(hiding->function)))),
+						 catalog, column(source, Anum_pg_class_oid, OIDOID));
+	if (hiding->wish->parts == KLUSTER_ALL_PARTS)
 		return NULL;
-	inner.outer = level;
-	output = get_tle_by_resno(inner.query->targetList, column->varattno);
-	if (output == NULL || !IsA(output->expr, Var))
-		return NULL;
-	return is_kind(&inner, (Var *) output->expr) ? output : source_of_kind(&inner, (Var *) output->expr);
+	if (catalog == ConstraintRelationId)
+		return is_listed(hiding, make_notclause(column(source, Anum_pg_constraint_conislocal, BOOLOID)),
+						 catalog, column(source, Anum_pg_constraint_oid, OIDOID));
+	if (catalog == TriggerRelationId)
+		return is_listed(hiding, make_notclause(has_oid(source, Anum_pg_trigger_tgparentid, InvalidOid)),
+						 RelationRelationId, column(source, Anum_pg_trigger_tgrelid, OIDOID));
+	if (catalog == InheritsRelationId && hiding->wish->as_ordinary)
+		return is_listed(hiding, (Expr *) makeBoolConst(true, false), RelationRelationId,
+						 column(source, Anum_pg_inherits_inhrelid, OIDOID));
+	return NULL;
 }
 
-/* The outer query has no OID for listed_kind(). So the subquery gives the listed kind, where this decides the condition. */
-static void
-change_source(const Listing *listing, Node *condition, TargetEntry *output)
+bool
+kluster_has_unlisted_rows(const RangeTblEntry *entry)
 {
-	Var *kind = castNode(Var, output->expr);
-	Expr *as_listed = accepts(condition, listed(listing, kind));
-	Expr *as_stored = accepts(condition, output->expr);
-	Expr *decides = choice(is_letter(listed(listing, kind), KIND_OF_PART),
-						   but_not(but_not(as_stored, as_listed), kluster_wishes_part(&listing->wish, kind)),
-						   but_not(as_listed, as_stored));
-
-	output->expr = choice(but_not(decides, accepts(condition, letter(KIND_OF_PART))), listed(listing, kind),
-						  output->expr);
-}
-
-static Node *
-change_conditions(Node *node, void *argument)
-{
-	Listing *listing = argument;
-	Var *column = tested_column(node);
-	TargetEntry *source;
-
-	if (column == NULL)
-		return expression_tree_mutator(node, change_conditions, argument);
-	if (is_kind(listing, column))
-	{
-		if (column->varlevelsup == 0)
-			listing->conditions = lappend(listing->conditions, node);
-		return (Node *) listing_condition(listing, node, column);
-	}
-	source = source_of_kind(listing, column);
-	if (source != NULL)
-		change_source(listing, node, source);
-	return node;
-}
-
-/* A table that is listed as an ordinary one has this kind in the output too. Otherwise the reader of the list might skip it. */
-static Node *
-change_output(Node *node, void *argument)
-{
-	const Listing *listing = argument;
-	Expr *kind = (Expr *) node;
-	ListCell *cell;
-
-	if (node == NULL || !IsA(node, Var))
-		return expression_tree_mutator(node, change_output, argument);
-	foreach(cell, listing->conditions)
-	{
-		Expr *is_list;
-
-		if (!equal(tested_column(lfirst(cell)), node))
-			continue;
-		is_list = accepts(lfirst(cell), letter(RELKIND_RELATION));
-		if (listing->wish.all_parts || listing->wish.partition_keys)
-			is_list = but_not(is_list, accepts(lfirst(cell), letter(RELKIND_PARTITIONED_TABLE)));
-		kind =
-			choice(make_andclause(list_make2(is_list, is_letter((Expr *) node, RELKIND_PARTITIONED_TABLE))),
-				   listed(listing, (Var *) node), kind);
-	}
-	return (Node *) kind;
+	return entry->relid == RelationRelationId || entry->relid == ConstraintRelationId ||
+		   entry->relid == TriggerRelationId;
 }
 
 static bool
-change_queries(Node *node, void *outer)
+add_filters(Node *node, void *hiding)
 {
 	Query *query = (Query *) node;
-	Listing listing = *(Listing *) outer;
 
 	if (node == NULL || !IsA(node, Query))
-		return expression_tree_walker(node, change_queries, outer);
-	listing.outer = listing.query == NULL ? NULL : outer;
-	listing.query = query;
-	listing.conditions = NIL;
-	kluster_add_list_wish(&listing.wish, query);
-	if (!kluster_shows_parts())
-		kluster_hide_copies_for_parts(query, &listing.wish, listing.function);
-	query->jointree = (FromExpr *) change_conditions((Node *) query->jointree, &listing);
-	if (listing.conditions != NIL && query->commandType == CMD_SELECT)
+		return expression_tree_walker(node, add_filters, hiding);
+	for (int source = 1; source <= list_length(query->rtable); source++)
 	{
-		query->targetList = (List *) change_output((Node *) query->targetList, &listing);
-		query->havingQual = change_output(query->havingQual, &listing);
+		RangeTblEntry *entry = rt_fetch(source, query->rtable);
+		Expr *filter = source == query->resultRelation ? NULL : filter_of(hiding, entry->relid, source);
+
+		/* Unlike a condition in WHERE, these apply before outer joins. */
+		if (filter != NULL)
+			entry->securityQuals = lappend(entry->securityQuals, filter);
 	}
-	return query_tree_walker(query, change_queries, &listing, 0);
+	return query_tree_walker(query, add_filters, hiding, 0);
 }
 
 void
-kluster_list_whole_tables(Query *query, Oid function)
+kluster_hide_unlisted_rows(Query *query, const KlusterListWish *wish)
 {
-	if (OidIsValid(function))
-		(void) change_queries((Node *) query, &(Listing){.function = function});
+	Oid types[] = {OIDOID, OIDOID, INT4OID, TEXTOID};
+	Hiding hiding = {wish, LookupFuncName(list_make2(makeString(OWN_SCHEMA), makeString("is_listed")),
+										  lengthof(types), types, true)};
+
+	if (OidIsValid(hiding.function))
+		(void) add_filters((Node *) query, &hiding);
 }

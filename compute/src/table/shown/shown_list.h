@@ -1,18 +1,19 @@
 /*
- * shown_list.h: lists of tables have each distributed table once, and none of its parts.
- *
- * Every such list, also pg_tables and information_schema, has a condition on pg_class.relkind that accepts ordinary tables. This
- * condition finds the distributed table instead of its parts. The rows of the catalogs stay visible in every other way.
+ * shown_list.h: a statement does not see the rows of the catalogs that exist only for the parts of a distributed table, unless it asks
+ * for them (list_wish.h). Nor does a list have the tables of the extension.
  */
 #ifndef KLUSTER_SHOWN_LIST_H
 #define KLUSTER_SHOWN_LIST_H
 
 #include "postgres.h"
 
-#include "nodes/parsenodes.h"
+#include "table/shown/list_wish.h"
 
-/* Before planning: changes these conditions. They always find the table, and its parts as list_wish.h says. `function`: kluster.listed_kind(). */
-extern void kluster_list_whole_tables(Query *query, Oid function);
+/* Is it a catalog of which a statement may see fewer rows, even if it reads no other one? */
+extern bool kluster_has_unlisted_rows(const RangeTblEntry *entry);
+
+/* Before planning: filters the catalogs in the query and its subqueries. */
+extern void kluster_hide_unlisted_rows(Query *query, const KlusterListWish *wish);
 
 /* Does this session see a distributed table as the partitioned table that it is to PostgreSQL? */
 extern bool kluster_shows_parts(void);

@@ -1,5 +1,5 @@
 /*
- * shown_object.h: pg_identify_object() and pg_describe_object() call a sharded table a table.
+ * shown_object.h: pg_describe_object() and its siblings call a sharded table a table.
  */
 #ifndef KLUSTER_SHOWN_OBJECT_H
 #define KLUSTER_SHOWN_OBJECT_H
