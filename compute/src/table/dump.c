@@ -226,7 +226,7 @@ PG_FUNCTION_INFO_V1(kluster_dumped_bounds);
 Datum
 kluster_dumped_bounds(PG_FUNCTION_ARGS)
 {
-	/* Backups and snapshots restore the marks of parts themselves. */
+	/* Backups restore the marks of parts themselves. */
 	if (!kluster_is_dump() || is_backup() || !OidIsValid(kluster_table_of_part(PG_GETARG_OID(0))))
 		return PG_GETARG_DATUM(1);
 	return CStringGetTextDatum(psprintf("%s " KLUSTER_DUMPED_PART, TextDatumGetCString(PG_GETARG_DATUM(1))));

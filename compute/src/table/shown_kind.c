@@ -258,8 +258,9 @@ dumped_persistence(Var *column)
 	CaseExpr *choice = makeNode(CaseExpr);
 
 	kind->vartype = choice->casetype = CHAROID;
-	when->expr = make_orclause(
-		list_make2(has_letter(kind, RELKIND_FOREIGN_TABLE), has_letter(kind, RELKIND_PARTITIONED_TABLE)));
+	when->expr = (Expr *) has_letter(kind, RELKIND_PARTITIONED_TABLE);
+	if (kluster_dumps_foreign_tables())
+		when->expr = make_orclause(list_make2(when->expr, has_letter(kind, RELKIND_FOREIGN_TABLE)));
 	when->result = letter_constant(RELPERSISTENCE_PERMANENT);
 	choice->args = list_make1(when);
 	choice->defresult = (Expr *) column;
@@ -301,7 +302,7 @@ replace_columns(Node *node, void *context)
 	if (IsA(node, Var) && is_in_catalog((Var *) node, InvalidAttrNumber, replacement))
 		return replace_columns(row_of_columns((Var *) node), context);
 	if (IsA(node, Var) && is_in_catalog((Var *) node, Anum_pg_class_relpersistence, replacement) &&
-		kluster_dumps_foreign_tables())
+		kluster_is_dump())
 		return dumped_persistence((Var *) node);
 	function = IsA(node, Var) ? function_for((Var *) node, replacement) : InvalidOid;
 	if (OidIsValid(function))

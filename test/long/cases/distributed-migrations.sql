@@ -120,3 +120,9 @@ set role rp_app
 delete from t
 do $$ begin delete from t_p0; exception when others then null; end $$
 select count(*) from t
+
+-- case: shard-for-new-partitions-is-kept
+create table t(id int primary key) partition by list (id)
+K: alter table t set (shard = 2)
+B: create table rest partition of t default
+K: select 1 / count(*) from pg_foreign_table where ftrelid = 'rest'::regclass and 'shard=2' = any (ftoptions)

@@ -279,6 +279,22 @@ add_checks(Oid relid, List *checks)
 	kluster_review_keys(relid);
 }
 
+/* A distributed table can be unlogged, but PostgreSQL 18 creates no partitioned table so. */
+static void
+create_partitioned(const Creation *creation, CreateStmt *statement)
+{
+	bool is_unlogged =
+		kluster_loads_snapshot() && statement->relation->relpersistence == RELPERSISTENCE_UNLOGGED;
+
+	if (is_unlogged)
+		statement->relation->relpersistence = RELPERSISTENCE_PERMANENT;
+	creation->execute((Node *) statement);
+	CommandCounterIncrement();
+	if (is_unlogged)
+		(void) kluster_keep_definition(kluster_named_relation(statement->relation),
+									   &(AlterTableCmd){.subtype = AT_SetUnLogged});
+}
+
 static void
 create_relation(Creation *creation, CreateStmt *statement)
 {
@@ -293,7 +309,7 @@ create_relation(Creation *creation, CreateStmt *statement)
 	statement->constraints = NIL;
 	statement->if_not_exists = false;
 	if (creation->shard == NULL)
-		creation->execute((Node *) statement);
+		create_partitioned(creation, statement);
 	else
 		creation->execute((Node *) as_foreign_table(statement, creation->shard));
 	kluster_show_indexes(hidden);
@@ -410,7 +426,8 @@ kluster_create_table(CreateStmt *statement, const char *source, uint32 beside, K
 							 kluster_skips_existing(statement) && kluster_follows_postgres());
 	creation.distribution = kluster_take_distribution(statement);
 	named = take_shard(statement);
-	if (statement->partspec == NULL || creation.distribution != NULL)
+	/* A snapshot has a distributed table as a partitioned one. */
+	if (statement->partspec == NULL || creation.distribution != NULL || kluster_loads_snapshot())
 		creation.parameters = statement->options;
 	else if (!kluster_replaying())
 		(void) partitioned_table_reloptions(transformRelOptions((Datum) 0, statement->options, NULL,

@@ -65,11 +65,6 @@ export const markQueries: readonly string[] = [
   `SELECT format('UPDATE pg_attribute SET attfdwoptions = %L WHERE attrelid = %L::regclass AND attnum = %s',
                  attfdwoptions, attrelid::regclass, attnum) AS source
      FROM pg_attribute JOIN pg_class ON oid = attrelid WHERE attfdwoptions IS NOT NULL AND NOT attisdropped AND relpersistence <> 't'`,
-  // Foreign and partitioned tables cannot be created unlogged, or with storage parameters.
-  `SELECT format($$UPDATE pg_class SET relpersistence = 'u' WHERE oid = %L::regclass$$, oid::regclass) AS source
-     FROM pg_class WHERE relkind IN ('f', 'p', 'I') AND relpersistence = 'u'`,
-  `SELECT format('UPDATE pg_class SET reloptions = reloptions || %L::text[] WHERE oid = %L::regclass', array_agg(one), oid::regclass) AS source
-     FROM pg_class, unnest(reloptions) AS one WHERE relkind IN ('f', 'p') AND one !~ '^shard=' GROUP BY oid`,
   // In two steps, because two keys may swap their names.
   `SELECT format($$UPDATE pg_constraint SET conname = 'kluster$' || oid WHERE contype = 'f' AND conparentid <> 0;
                    UPDATE pg_constraint SET conname = %L::jsonb ->> replace(place, '"', '') FROM (%s) AS made WHERE made.oid = pg_constraint.oid$$,
