@@ -242,14 +242,7 @@ letter_constant(char letter)
 	return (Expr *) makeConst(CHAROID, -1, InvalidOid, 1, CharGetDatum(letter), false, true);
 }
 
-static FuncExpr *
-has_letter(Var *column, char letter)
-{
-	return makeFuncExpr(F_CHAREQ, BOOLOID, list_make2(copyObject(column), letter_constant(letter)),
-						InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL);
-}
-
-/* CASE WHEN relkind IN ('f', 'p') THEN 'p' ELSE relpersistence END: PostgreSQL 18 can create neither of them UNLOGGED. */
+/* CASE WHEN relkind = 'f' THEN 'p' ELSE relpersistence END, because there is no CREATE UNLOGGED FOREIGN TABLE. */
 static Node *
 dumped_persistence(Var *column)
 {
@@ -258,9 +251,9 @@ dumped_persistence(Var *column)
 	CaseExpr *choice = makeNode(CaseExpr);
 
 	kind->vartype = choice->casetype = CHAROID;
-	when->expr = (Expr *) has_letter(kind, RELKIND_PARTITIONED_TABLE);
-	if (kluster_dumps_foreign_tables())
-		when->expr = make_orclause(list_make2(when->expr, has_letter(kind, RELKIND_FOREIGN_TABLE)));
+	when->expr =
+		(Expr *) makeFuncExpr(F_CHAREQ, BOOLOID, list_make2(kind, letter_constant(RELKIND_FOREIGN_TABLE)),
+							  InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL);
 	when->result = letter_constant(RELPERSISTENCE_PERMANENT);
 	choice->args = list_make1(when);
 	choice->defresult = (Expr *) column;
@@ -302,7 +295,7 @@ replace_columns(Node *node, void *context)
 	if (IsA(node, Var) && is_in_catalog((Var *) node, InvalidAttrNumber, replacement))
 		return replace_columns(row_of_columns((Var *) node), context);
 	if (IsA(node, Var) && is_in_catalog((Var *) node, Anum_pg_class_relpersistence, replacement) &&
-		kluster_is_dump())
+		kluster_dumps_foreign_tables())
 		return dumped_persistence((Var *) node);
 	function = IsA(node, Var) ? function_for((Var *) node, replacement) : InvalidOid;
 	if (OidIsValid(function))

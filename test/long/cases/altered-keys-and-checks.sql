@@ -117,13 +117,6 @@ create table t (id int primary key); insert into t values (1)
 drop foreign table if exists t
 select * from t
 
--- case: attach-old-table-with-narrower-primary-key
-create table old (id int primary key, day date not null, unique (id, day)); insert into old values (1, '2023-01-01')
-create table p (id int, day date, primary key (id, day)) partition by range (day)
-alter table p attach partition old for values from (minvalue) to ('2024-01-01')
-B: select * from p
-select conname, conparentid <> 0 from pg_constraint where conrelid = 'old'::regclass order by 1
-
 -- case: validate-with-function-of-closed-schema
 create role r2s_app; grant r2s_app to current_user; grant create on schema public to r2s_app
 create schema private; create function private.ok(int) returns bool language sql immutable as 'select $1 > 0'

@@ -805,22 +805,6 @@ matches_index(Relation partition, Relation index, Oid parent_oid)
 	return same;
 }
 
-static bool
-has_other_primary_key(Relation partition, Oid parent)
-{
-	bool found = false;
-	ListCell *cell;
-
-	foreach(cell, RelationGetIndexList(partition))
-	{
-		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
-
-		found = found || (index->rd_index->indisprimary && !matches_index(partition, index, parent));
-		index_close(index, AccessShareLock);
-	}
-	return found;
-}
-
 /* An index of the partition that can be attached to `parent`, which `wanted` describes; InvalidOid if there is none. */
 static Oid
 matching_index(Relation partition, const IndexStmt *wanted, Oid parent, bool must_be_valid)
@@ -831,11 +815,8 @@ matching_index(Relation partition, const IndexStmt *wanted, Oid parent, bool mus
 	{
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 		Form_pg_index form = index->rd_index;
-		/* An attached table cannot get a second primary key. */
-		bool same = (form->indisprimary || !wanted->primary ||
-					 (must_be_valid && has_other_primary_key(partition, parent))) &&
-					!form->indisexclusion && form->indimmediate == !wanted->deferrable &&
-					!index->rd_rel->relispartition &&
+		bool same = (form->indisprimary || !wanted->primary) && !form->indisexclusion &&
+					form->indimmediate == !wanted->deferrable && !index->rd_rel->relispartition &&
 					(kluster_is_earlier_index(parent) && kluster_is_earlier_index(lfirst_oid(cell))
 						 ? matches_earlier_index(partition, index, wanted)
 						 : matches_index(partition, index, parent));

@@ -279,22 +279,6 @@ add_checks(Oid relid, List *checks)
 	kluster_review_keys(relid);
 }
 
-/* A distributed table can be unlogged, but PostgreSQL 18 creates no partitioned table so. */
-static void
-create_partitioned(const Creation *creation, CreateStmt *statement)
-{
-	bool is_unlogged =
-		kluster_loads_snapshot() && statement->relation->relpersistence == RELPERSISTENCE_UNLOGGED;
-
-	if (is_unlogged)
-		statement->relation->relpersistence = RELPERSISTENCE_PERMANENT;
-	creation->execute((Node *) statement);
-	CommandCounterIncrement();
-	if (is_unlogged)
-		(void) kluster_keep_definition(kluster_named_relation(statement->relation),
-									   &(AlterTableCmd){.subtype = AT_SetUnLogged});
-}
-
 static void
 create_relation(Creation *creation, CreateStmt *statement)
 {
@@ -308,8 +292,11 @@ create_relation(Creation *creation, CreateStmt *statement)
 	statement->tableElts = settled_elements(statement);
 	statement->constraints = NIL;
 	statement->if_not_exists = false;
+	/* PostgreSQL 18 creates no unlogged partitioned table. The next statement of the snapshot corrects this. */
+	if (creation->shard == NULL && kluster_loads_snapshot())
+		statement->relation->relpersistence = RELPERSISTENCE_PERMANENT;
 	if (creation->shard == NULL)
-		create_partitioned(creation, statement);
+		creation->execute((Node *) statement);
 	else
 		creation->execute((Node *) as_foreign_table(statement, creation->shard));
 	kluster_show_indexes(hidden);

@@ -43,6 +43,9 @@ export const selectCorrections = `
          format('UPDATE pg_attribute SET attnotnull = false WHERE attrelid = %L::regclass AND attnum = %s', attrelid::regclass, attnum)
     FROM ${stricterThanChild}
   UNION ALL
+  SELECT tableoid || '.' || oid, format($$UPDATE pg_class SET relpersistence = 'u' WHERE oid = %L::regclass$$, oid::regclass)
+    FROM pg_class WHERE relkind = 'p' AND relpersistence = 'u'
+  UNION ALL
   SELECT own.tableoid || '.' || own.oid, format('ALTER DOMAIN %s DROP DEFAULT', own.oid::regtype)
     FROM pg_type AS own JOIN pg_type AS base ON base.oid = own.typbasetype WHERE own.typdefaultbin IS NULL AND base.typdefaultbin IS NOT NULL
   UNION ALL
