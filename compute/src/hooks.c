@@ -561,8 +561,9 @@ before_commit(void)
 	kluster_announce_notifications();
 	kluster_check_advisory_locks();
 
-	/* This decides the transaction. Nothing that can fail may follow. */
+	/* This decides the transaction. Nothing that can fail may follow, and no cancel until PostgreSQL has committed. */
 	kluster_commit_shards(ddl);
+	HOLD_INTERRUPTS();
 	keep_from_earlier_replicas();
 	kluster_send_notifications(ddl != NULL);
 }
@@ -571,6 +572,10 @@ before_commit(void)
 static void
 after_commit(void)
 {
+	/* PostgreSQL holds them itself now. A caught error may have ended the hold of before_commit(). */
+	if (InterruptHoldoffCount > 1)
+		RESUME_INTERRUPTS();
+
 	/* Before sessions can write. Another cluster has used the sequences, and has written the end of the DDL log. */
 	if (kluster_opens_cluster())
 	{

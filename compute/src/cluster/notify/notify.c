@@ -212,7 +212,7 @@ give_to_postgres(void)
 	}
 }
 
-/* The shards have committed. So the wait for the lock of PostgreSQL's queue must not end with a cancel or a time-out. */
+/* The shards have committed. So the wait for the lock of PostgreSQL's queue must not end with a time-out. */
 static void
 queue_locally(void)
 {
@@ -220,12 +220,10 @@ queue_locally(void)
 
 	if (sending.messages == NIL)
 		return;
-	HOLD_INTERRUPTS();
 	give_to_postgres();
 	LockTimeout = 0;
 	LockSharedObject(DatabaseRelationId, InvalidOid, 0, AccessExclusiveLock);
 	LockTimeout = timeout;
-	RESUME_INTERRUPTS();
 }
 
 static void

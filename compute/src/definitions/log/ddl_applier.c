@@ -24,6 +24,9 @@
 #include "definitions/log/ddl_shared.h"
 #include "definitions/log/ddl_snapshot.h"
 
+/* A failure of several entries is shown under the first one, which must not be skipped for another. */
+#define ATTEMPTS_TOGETHER 2
+
 extern PGDLLEXPORT void kluster_ddl_applier_main(Datum argument);
 
 static MemoryContext context = NULL;
@@ -105,7 +108,8 @@ may_go_together(const List *entries)
 	KlusterDdlFailure failure = kluster_ddl_failure();
 	const ListCell *cell;
 
-	if (list_length(entries) == 1 || (failure.id != 0 && failure.lasting > 0))
+	if (list_length(entries) == 1 ||
+		(failure.id != 0 && (failure.lasting > 0 || failure.attempts >= ATTEMPTS_TOGETHER)))
 		return false;
 	foreach(cell, entries)
 		if (kluster_has_note(((KlusterLoggedEntry *) lfirst(cell))->source, KLUSTER_CLOCK_NOTE))
@@ -185,7 +189,7 @@ kluster_ddl_applier_main(Datum argument)
 	loaded_snapshot = order.snapshot;
 	entries = order.snapshot != 0
 				  ? kluster_snapshot_entries(order.snapshot, order.up_to)
-				  : kluster_store_entries(order.after, order.up_to, order.database, KLUSTER_ENTRY_BATCH);
+				  : kluster_store_entries(order.after, order.up_to, order.database, PG_INT32_MAX);
 	on_shmem_exit(note_early_end, 0);
 	CommitTransactionCommand();
 	while (entries != NIL && ((KlusterLoggedEntry *) linitial(entries))->id <= order.after)

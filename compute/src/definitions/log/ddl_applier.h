@@ -7,7 +7,7 @@
 #ifndef KLUSTER_DDL_APPLIER_H
 #define KLUSTER_DDL_APPLIER_H
 
-/* Maximum number of entries per read. */
+/* Number of entries per read, unless a transaction has more. */
 #define KLUSTER_ENTRY_BATCH 500
 
 /* Arguments of an applier; must fit into bgw_extra. */

@@ -49,7 +49,8 @@ finish_all(List *intents)
 	{
 		KlusterIntent *intent = lfirst(cell);
 
-		if (!intent->committed)
+		/* If this process was frozen, another one has done the work, and the name may belong to a new table. */
+		if (!intent->committed || !kluster_store_has_intent(intent->id))
 			continue;
 		if (kluster_finish(intent))
 			kluster_store_forget_intent(intent->id);
@@ -84,6 +85,16 @@ kluster_end_left_behind(void)
 	kluster_insist(attempt_reading, &intents);
 	failed = take_back_all(intents);
 	return list_concat(failed, finish_all(intents));
+}
+
+void
+kluster_require_nothing_left(uint32 shard)
+{
+	if (kluster_store_has_left_work(shard))
+		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+						errmsg("could not serialize access due to concurrent DDL"),
+						errdetail("Another transaction could not complete its DDL on shard %u.", shard),
+						errhint("Run the transaction again. It completes that first.")));
 }
 
 void

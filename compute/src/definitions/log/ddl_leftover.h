@@ -26,4 +26,7 @@ extern void kluster_retry_left_behind(void);
 /* For a transaction that was abandoned. False if something is still to be undone, or another process is doing it. */
 extern bool kluster_end_work_of(uint64 token);
 
+/* Deferred work that has failed since kluster_end_left_behind() is repeated later, and would drop a new table of the same name. */
+extern void kluster_require_nothing_left(uint32 shard);
+
 #endif

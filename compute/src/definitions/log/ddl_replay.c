@@ -104,18 +104,19 @@ holder_of(const KlusterLoggedEntry *entry)
 	return kluster_find_holder(entry->token, &holder) ? holder.pid : 0;
 }
 
-/* The last transaction of a full batch may have more entries. It comes with the next batch. */
+/* The next batch, with the rest of its last transaction. */
 static List *
-whole_transactions(List *entries)
+whole_transactions(uint64 after, uint64 newest)
 {
-	int count = list_length(entries);
+	List *entries = kluster_store_entries(after, newest, NULL, KLUSTER_ENTRY_BATCH);
+	const KlusterLoggedEntry *last;
+	uint64 end;
 
-	if (count < KLUSTER_ENTRY_BATCH)
+	if (list_length(entries) < KLUSTER_ENTRY_BATCH)
 		return entries;
-	while (count > 0 && ((KlusterLoggedEntry *) list_nth(entries, count - 1))->token ==
-							((KlusterLoggedEntry *) llast(entries))->token)
-		count--;
-	return count == 0 ? entries : list_truncate(entries, count);
+	last = llast(entries);
+	end = kluster_store_last_entry(last->token, last->id);
+	return list_concat(entries, kluster_store_entries(last->id, Min(end, newest), NULL, PG_INT32_MAX));
 }
 
 /* Applies the entries of the list; false if one failed. */
@@ -242,10 +243,10 @@ look_at_log(void)
 
 		StartTransactionCommand();
 		MemoryContextSwitchTo(context);
-		entries = kluster_store_entries(applied, newest, NULL, KLUSTER_ENTRY_BATCH);
+		entries = whole_transactions(applied, newest);
 		CommitTransactionCommand();
 		MemoryContextSwitchTo(context);
-		good = apply_entries(whole_transactions(entries));
+		good = apply_entries(entries);
 	}
 	if (kluster_ddl_has_given_up() && kluster_ddl_progress().following)
 		kluster_keep_clients_out();

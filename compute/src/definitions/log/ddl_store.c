@@ -320,6 +320,22 @@ kluster_store_put_off_text(uint64 id, const char *at_commit)
 					kluster_literal(at_commit), id);
 }
 
+bool
+kluster_store_has_intent(uint64 id)
+{
+	return kluster_metadata_number(psprintf("SELECT COUNT(*) FROM %s WHERE id = " UINT64_FORMAT,
+											kluster_metadata_table(INTENTS), id)) > 0;
+}
+
+bool
+kluster_store_has_left_work(uint32 shard)
+{
+	return kluster_metadata_number(psprintf(
+			   "SELECT COUNT(*) FROM %s i WHERE cluster_id = %u AND shard_id = %u AND LOCATE(token, at_commit) = 0 AND NOT %s",
+			   kluster_metadata_table(INTENTS), kluster_topology()->cluster_id, shard,
+			   kluster_locker_exists("i.token"))) > 0;
+}
+
 void
 kluster_store_forget_intent(uint64 id)
 {

@@ -71,6 +71,10 @@ extern int kluster_store_count_intents(uint64 token);
 /* Returns a statement for kluster_store_append() that changes the deferred work of an intent. */
 extern char *kluster_store_put_off_text(uint64 id, const char *at_commit);
 extern void kluster_store_forget_intent(uint64 id);
+extern bool kluster_store_has_intent(uint64 id);
+
+/* Has a transaction without locks deferred work there? Names with its token do not count, because nobody else uses them. */
+extern bool kluster_store_has_left_work(uint32 shard);
 
 /*
  * The intents of a transaction, oldest first. 0: of all transactions without a row in kluster_lockers. It is not repeated after a

@@ -43,6 +43,7 @@ typedef struct Entry
 {
 	KlusterLogEntry entry;
 	SubTransactionId owner;
+	SubTransactionId settler; /* has called kluster_work_settle_names(); invalid: none */
 } Entry;
 
 /* A sequence that is restarted. */
@@ -296,6 +297,8 @@ kluster_work_do(const KlusterWork *todo)
 	kluster_work_begin();
 	refuse_blocked(todo->shard);
 	kluster_spread_locks();
+	if (todo->sql != NULL && !work.is_exclusive)
+		kluster_require_nothing_left(todo->shard);
 	if (todo->undo != NULL || todo->put_off != NULL || todo->at_commit != NULL)
 		remember_step(todo);
 	kluster_fault("ddl_intent");
@@ -363,7 +366,7 @@ kluster_work_log(const KlusterLogEntry *entry)
 	KLUSTER_ASSERT(!kluster_replaying() && entry->source != NULL);
 	kluster_work_begin();
 	caller = MemoryContextSwitchTo(work.context);
-	copy = palloc(sizeof(Entry));
+	copy = palloc0(sizeof(Entry));
 	copy->entry.object_name = kept(entry->object_name);
 	copy->entry.schema = kept(entry->schema);
 	copy->entry.object_type = kept(entry->object_type);
@@ -512,7 +515,8 @@ kluster_work_find_unseen(int entries)
 	for_each_from(cell, work.entries, Max(list_length(work.entries) - entries, 0))
 	{
 		KlusterLogEntry *entry = &((Entry *) lfirst(cell))->entry;
-		char *unseen = entry->names.words != NIL && entry->seen != applied
+		bool is_settled = ((Entry *) lfirst(cell))->settler != InvalidSubTransactionId;
+		char *unseen = !is_settled && entry->names.words != NIL && entry->seen != applied
 						   ? kluster_unseen_objects(&entry->names, entry->unseen)
 						   : entry->unseen;
 
@@ -529,7 +533,8 @@ kluster_work_settle_names(void)
 
 	kluster_work_find_unseen(list_length(work.entries));
 	foreach(cell, work.entries)
-		((Entry *) lfirst(cell))->entry.names.words = NIL;
+		if (((Entry *) lfirst(cell))->settler == InvalidSubTransactionId)
+			((Entry *) lfirst(cell))->settler = GetCurrentSubTransactionId();
 }
 
 /* Appends the definitions to the log, in a MySQL transaction that stays open. */
@@ -562,8 +567,10 @@ append_to_log(void)
 static bool
 commit_log(TimestampTz until)
 {
+	KlusterConnection *connection = kluster_metadata_connection();
+
 	/* A new session does not contain the uncommitted entries. */
-	if (kluster_right_is_lost() || !kluster_try_execute(kluster_metadata_connection(), "COMMIT", until))
+	if (kluster_right_is_lost() || !kluster_try_execute(connection, "COMMIT", until))
 		return false;
 	work.open = false;
 	kluster_fault("ddl_after_log");
@@ -638,8 +645,8 @@ end_rolled_back(void)
 {
 	if (work.locked)
 		kluster_execute(kluster_metadata_connection(), "ROLLBACK", NULL);
-	/* The answer to COMMIT may have been lost. A holder then keeps the locks until this node has applied the entries. */
-	if (work.appended != 0 && kluster_store_has(work.token))
+	/* The answer to COMMIT may have been lost, and a lost session may still commit. A holder waits for it, and keeps the locks. */
+	if (work.appended != 0 && (kluster_right_is_lost() || kluster_store_has(work.token)))
 		return;
 	kluster_fault("ddl_before_finish");
 	(void) take_back_steps(false);
@@ -732,6 +739,8 @@ kluster_work_end_subtransaction(SubTransactionId mine, SubTransactionId parent, 
 	{
 		Entry *entry = lfirst(cell);
 
+		if (entry->settler == mine)
+			entry->settler = abort ? InvalidSubTransactionId : parent;
 		if (entry->owner != mine)
 			continue;
 		if (abort)

@@ -168,7 +168,9 @@ insist_on_commits(const List *rows, void *argument)
 static bool
 commit_with_definitions(KlusterLogRow *row, const KlusterLogTransaction *ddl, const Writing *writing)
 {
-	if (insert_decisions(writing->connection, list_make1(row), "commit", writing->until) == 0 &&
+	/* A new session lacks that transaction, and would commit the decision alone. */
+	if ((writing->connection->mysql->server_status & SERVER_STATUS_IN_TRANS) != 0 &&
+		insert_decisions(writing->connection, list_make1(row), "commit", writing->until) == 0 &&
 		ddl->commit(writing->until))
 		return true;
 	kluster_drop(writing->connection);

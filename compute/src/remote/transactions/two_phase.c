@@ -115,6 +115,33 @@ release_reader(KlusterConnection *connection)
 	kluster_forget_transaction(connection);
 }
 
+/* A cancel cannot stop a commit that is sent. It only limits the wait for the answer, and then applies to what follows. */
+static bool
+receive_commit(KlusterConnection *connection)
+{
+	uint32 held = InterruptHoldoffCount;
+	MemoryContext caller = CurrentMemoryContext;
+	volatile bool is_committed = false;
+
+	PG_TRY();
+	{
+		is_committed = kluster_receive(connection, 0);
+	}
+	PG_CATCH();
+	{
+		if (geterrcode() != ERRCODE_QUERY_CANCELED)
+			PG_RE_THROW();
+		MemoryContextSwitchTo(caller);
+		kluster_dismiss_error(held);
+		HOLD_INTERRUPTS();
+		is_committed = kluster_receive(connection, kluster_cleanup_end());
+		InterruptPending = QueryCancelPending = true;
+		RESUME_INTERRUPTS();
+	}
+	PG_END_TRY();
+	return is_committed;
+}
+
 static void
 commit_in_one_phase(KlusterConnection *connection)
 {
@@ -125,8 +152,10 @@ commit_in_one_phase(KlusterConnection *connection)
 	if (connection->mysql == NULL)
 		kluster_lost(connection);
 	kluster_fault("before_commit");
+	CHECK_FOR_INTERRUPTS();
 	connection->prepared = KLUSTER_ENDING;
-	if (kluster_try_execute(connection, sql, 0))
+	kluster_send(connection, sql, 0);
+	if (receive_commit(connection))
 	{
 		kluster_fault("after_commit");
 		kluster_forget_transaction(connection);
@@ -336,13 +365,15 @@ commit_in_two_phases(List *writers, const KlusterLogTransaction *ddl)
 static void
 commit_definitions(const KlusterLogTransaction *ddl)
 {
+	CHECK_FOR_INTERRUPTS();
 	PG_TRY();
 	{
 		ddl->commit_alone();
 	}
 	PG_CATCH();
 	{
-		if (ERRCODE_TO_CATEGORY(geterrcode()) == ERRCODE_CONNECTION_EXCEPTION)
+		if (ERRCODE_TO_CATEGORY(geterrcode()) == ERRCODE_CONNECTION_EXCEPTION ||
+			geterrcode() == ERRCODE_QUERY_CANCELED)
 			ereport(
 				ERROR,
 				(errcode(ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN),
@@ -370,8 +401,10 @@ kluster_commit_shards(const KlusterLogTransaction *ddl)
 		commit_in_two_phases(participants.writers, ddl);
 	else if (ddl != NULL)
 		commit_definitions(ddl);
+	HOLD_INTERRUPTS();
 	foreach(cell, participants.readers)
 		release_reader(lfirst(cell));
+	RESUME_INTERRUPTS();
 	kluster_end_global_transaction();
 }
 
