@@ -6,7 +6,6 @@
 #include "lib/stringinfo.h"
 
 #include "base/quote.h"
-#include "cluster/locks/table_locks.h"
 #include "large_objects/object_rights.h"
 #include "large_objects/object_roles.h"
 #include "large_objects/object_tables.h"
@@ -62,7 +61,6 @@ kluster_follow_role_in_objects(const char *name, const char *new_name)
 		strlen(SCHEMA_SUFFIX));
 	ListCell *cell;
 
-	(void) kluster_take_locks(list_make1(kluster_role_name_lock(name, AccessExclusiveLock)), false);
 	for (int i = 0; i < topology->shard_count; i++)
 		foreach(cell, kluster_rows(kluster_ddl_connection(topology->shards[i].id), databases))
 			follow_in(topology->shards[i].id, ((char **) lfirst(cell))[0], name, new_name);

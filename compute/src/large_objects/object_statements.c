@@ -7,7 +7,9 @@
 #include "catalog/pg_description.h"
 #include "catalog/pg_largeobject.h"
 #include "catalog/pg_largeobject_metadata.h"
+#include "cluster/locks/table_locks.h"
 #include "large_objects/first_object.h"
+#include "miscadmin.h"
 #include "tcop/utility.h"
 #include "utils/builtins.h"
 #include "utils/inval.h"
@@ -115,6 +117,12 @@ kluster_begin_object_statement(Node *statement, const char *source)
 	}
 	else
 		kluster_provide_for_definition(statement, source);
+
+	/* Before the locks of DDL, which a transaction with new objects may still need. Other roles are refused. */
+	if (work.roles != NIL && !XactReadOnly && has_createrole_privilege(GetUserId()))
+		foreach(cell, work.roles)
+			(void) kluster_take_locks(list_make1(kluster_role_name_lock(lfirst(cell), KLUSTER_CHANGES_NAME)),
+									  false);
 	return work;
 }
 

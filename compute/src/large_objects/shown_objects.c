@@ -11,6 +11,7 @@
 #include "large_objects/first_object.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
+#include "nodes/pathnodes.h"
 #include "nodes/supportnodes.h"
 #include "parser/analyze.h"
 #include "parser/parse_func.h"
@@ -138,6 +139,7 @@ Datum
 kluster_description_support(PG_FUNCTION_ARGS)
 {
 	Node *request = (Node *) PG_GETARG_POINTER(0);
+	PlannerInfo *root;
 	FuncExpr *call;
 	Oid *types;
 	int count;
@@ -145,6 +147,11 @@ kluster_description_support(PG_FUNCTION_ARGS)
 	if (!IsA(request, SupportRequestSimplify))
 		PG_RETURN_POINTER(NULL);
 	call = ((SupportRequestSimplify *) request)->fcall;
+	root = ((SupportRequestSimplify *) request)->root;
+
+	/* The first object of the database invalidates the plans for this catalog. */
+	if (root != NULL && root->glob != NULL)
+		root->glob->relationOids = lappend_oid(root->glob->relationOids, DescriptionRelationId);
 	(void) get_func_signature(call->funcid, &types, &count);
 	if (count == 1 ? !kluster_has_object_tables()
 				   : !is_catalog_of_objects(list_nth(call->args, count == 2 ? 1 : 0)))

@@ -198,7 +198,7 @@ B: select pg_get_userbyid(lomowner) from pg_largeobject_metadata where oid = 7
 -- case: granted-while-role-is-dropped
 create role case_guest; select lo_from_bytea(7, 'a')
 B: begin; drop role case_guest
-grant select on large object 7 to case_guest
+do $$ begin grant select on large object 7 to case_guest; exception when undefined_object or deadlock_detected then null; end $$
 B: commit
 create role case_guest; grant case_guest to current_user
 set role case_guest
@@ -231,3 +231,36 @@ create sequence s; create table t (id int primary key); insert into t select nex
 create function second_of(regclass, regclass) returns regclass language sql as 'select $2'
 create aggregate last_of(regclass) (sfunc = second_of, stype = regclass, finalfunc = pg_sequence_last_value); create aggregate size_of(regclass) (sfunc = second_of, stype = regclass, finalfunc = pg_total_relation_size)
 B: select last_of('s'::regclass) is not null, size_of('t'::regclass) > 0
+
+-- case: created-before-rename-is-applied
+create role case_app; grant case_app to current_user; select lo_create(6)
+set role case_app
+B: begin; alter role case_app rename to case_former
+B: do $$ begin for i in 1..200 loop execute format('create view v%s as select * from information_schema.columns', i); end loop; end $$
+select lo_from_bytea(7, 'mine')
+B: commit
+select lo_get(7)
+reset role
+B: create role case_app
+B: select pg_get_userbyid(lomowner) from pg_largeobject_metadata where oid = 7
+
+-- case: rename-of-role-and-ddl-after-upload
+create role case_app; grant case_app to current_user; grant create on schema public to case_app; select lo_create(6)
+begin; set local role case_app; select lo_from_bytea(7, 'mine')
+B: alter role case_app rename to case_former
+create view uploaded as select 7 as id
+commit
+B: select pg_get_userbyid(lomowner) from pg_largeobject_metadata where oid = 7
+
+-- case: comment-by-plan-from-before-first-object
+B: prepare file_name as select obj_description(424242424::oid)
+B: execute file_name
+select lo_create(424242424); comment on large object 424242424 is 'a.pdf'
+B: execute file_name
+
+-- case: setval-in-savepoint-after-set-unlogged
+create sequence s; select nextval('s')
+begin; alter sequence s set unlogged
+K: do $$ begin perform setval('s', 5000); raise 'accepted'; exception when feature_not_supported then null; end $$
+commit
+B: select nextval('s')

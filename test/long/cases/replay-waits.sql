@@ -82,3 +82,63 @@ B: listen tcn
 insert into t values (1, 1); update t set n = 2
 K: alter table t set (distribute_by = id, partitions = 2)
 B: delete from t returning *
+
+-- case: long-names-lock-unrelated-tables
+create table customer_subscription_invoices (external_reference_key int); create index on customer_subscription_invoices (external_reference_key)
+create table customer_subscription_payments (external_reference_key int); create index on customer_subscription_payments (external_reference_key)
+begin; alter table customer_subscription_invoices add note text
+B: begin; alter table customer_subscription_payments add note text
+create index on customer_subscription_invoices (external_reference_key) where note is null
+B: create index on customer_subscription_payments (external_reference_key) where note is null
+commit
+B: commit
+select indexname from pg_indexes where schemaname = 'public' order by 1
+
+-- case: function-locks-table-of-its-result
+create table t (id int primary key)
+begin; create function all_t() returns setof t language plpgsql as $$ begin return query select * from t; end $$
+B: truncate t -- at once
+commit
+
+-- case: two-migrations-with-functions-of-one-table
+create table t (id int primary key)
+begin; create function open_t() returns setof t language plpgsql as $$ begin return query select * from t where a; end $$
+B: begin; create function paid_t() returns setof t language plpgsql as $$ begin return query select * from t where b; end $$
+alter table t add a bool
+B: alter table t add b bool
+commit
+B: commit
+select * from t
+
+-- case: default-of-inner-domain-fails-a-function
+create domain quantity as int; create table t (id int primary key, n quantity)
+begin; create function all_t() returns setof t language plpgsql as $$ begin return query select * from t; end $$
+B: alter domain quantity set default 1
+commit
+B: select * from all_t()
+
+-- case: rename-of-schema-is-rolled-back
+create function f(bigint) returns text language sql as $$ select 'old' $$
+begin; create view v as select f(1)
+do $$ begin alter schema legacy rename to archive; exception when invalid_schema_name then null; end $$
+B: create function f(int) returns text language sql as $$ select 'new' $$
+commit
+B: select * from v
+
+-- case: only-one-side-of-a-join-is-translated
+create temp table shift (a text); create table app_orders (id int)
+create materialized view tabs as select oid as id, relname from pg_class where relname = 'app_orders'
+create materialized view cols as select attrelid as id, attname from pg_attribute where attrelid = 'app_orders'::regclass and attnum > 0
+B: select relname, attname from tabs join cols using (id)
+
+-- case: listed-table-is-dropped-before-the-load
+create table app_orders (id int); create table app_import (id int)
+create materialized view tabs as select oid as id, relname from pg_class where relname like 'app\_%'
+begin; refresh materialized view tabs
+B: drop table app_import
+commit
+B: select relname from tabs order by 1
+
+-- case: transaction-longer-than-a-batch
+do $$ begin for i in 1..520 loop execute format('create function f%s() returns int language sql as ''select 1''', i); end loop; end $$
+B: select count(*), count(distinct xmin::text) from pg_proc where pronamespace = 'public'::regnamespace

@@ -29,6 +29,13 @@ extern KlusterLock *kluster_relation_lock(Oid relid, LOCKMODE mode);
 /* A lock on a name, for what has no OID yet or no lock in PostgreSQL. */
 extern KlusterLock *kluster_name_lock(const char *name, LOCKMODE mode);
 
+/*
+ * Modes for a name that statements without DDL use. These do not catch up with the DDL log. So a compute node keeps the lock of a
+ * change until it has applied the change.
+ */
+#define KLUSTER_USES_NAME RowExclusiveLock
+#define KLUSTER_CHANGES_NAME ShareRowExclusiveLock
+
 extern LOCKTAG kluster_name_tag(const KlusterLock *lock);
 
 extern KlusterLock *kluster_copy_lock(const KlusterLock *lock);

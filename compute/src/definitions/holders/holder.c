@@ -305,24 +305,25 @@ end_if_orphaned(void)
 }
 
 static bool
-has_relation_locks(void)
+keeps_queries_out(void)
 {
 	ListCell *cell;
 
 	foreach(cell, held)
-		if (((KlusterLock *) lfirst(cell))->schema != NULL)
+		if (((KlusterLock *) lfirst(cell))->schema != NULL ||
+			((KlusterLock *) lfirst(cell))->mode == KLUSTER_CHANGES_NAME)
 			return true;
 	return false;
 }
 
-/* Locks on names need not wait, because who gets one catches up itself. */
+/* Locks that only keep DDL out need not wait, because who gets one catches up itself. */
 static void
 await_own_entries(void)
 {
 	uint64 entry;
 
 	kluster_ddl_wake_launcher();
-	if (!has_relation_locks())
+	if (!keeps_queries_out())
 		return;
 	entry = kluster_store_last_entry(self.token, begun_after);
 	while (!kluster_ddl_await(entry, LOOK_MILLISECONDS))
@@ -344,7 +345,7 @@ withdraw_answer(void)
 static void
 leave(int code, Datum argument)
 {
-	if (!has_ended && has_relation_locks())
+	if (!has_ended && keeps_queries_out())
 		kluster_fall_behind();
 	LWLockReleaseAll();
 	kluster_remove_holder(self.token, MyProcPid);

@@ -10,13 +10,15 @@
 #include "catalog/index.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_type.h"
+#include "common/string.h"
 #include "storage/lmgr.h"
+#include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/rel.h"
 
 #include "definitions/replay/generated_names.h"
 
-/* A name of this length may have lost letters for its number. It keeps more than a third of them at its beginning. */
+/* A name of this length with multibyte characters may have lost letters for its number. It keeps more than a third of them at its beginning. */
 #define LONG_NAME (NAMEDATALEN - 8)
 #define KEPT_LETTERS (NAMEDATALEN / 3)
 
@@ -41,6 +43,12 @@ parts_of(const char *name)
 	return (Parts){0};
 }
 
+static bool
+may_be_cut(const char *name)
+{
+	return strlen(name) >= (pg_is_ascii(name) ? NAMEDATALEN - 1 : LONG_NAME);
+}
+
 /* The two names have the same beginning. */
 static bool
 may_precede(const char *other, const char *name)
@@ -49,7 +57,7 @@ may_precede(const char *other, const char *name)
 	Parts later = parts_of(name);
 
 	return earlier.label == later.label && earlier.number < later.number &&
-		   (strlen(name) >= LONG_NAME ? strlen(other) >= LONG_NAME - 2 : earlier.stem == later.stem);
+		   (may_be_cut(name) ? strlen(other) >= LONG_NAME - 2 : earlier.stem == later.stem);
 }
 
 /* A statement about the table can rename, move or drop its parts without a lock of their own. */
@@ -76,7 +84,7 @@ keep_constraint(Form_pg_constraint constraint)
 static List *
 candidates_in(Oid class, Oid index, const char *name)
 {
-	char *beginning = pnstrdup(name, strlen(name) >= LONG_NAME ? KEPT_LETTERS : parts_of(name).stem);
+	char *beginning = pnstrdup(name, may_be_cut(name) ? KEPT_LETTERS : parts_of(name).stem);
 	AttrNumber column = get_object_attnum_name(class);
 	Relation catalog = table_open(class, AccessShareLock);
 	List *found = NIL;
@@ -87,7 +95,7 @@ candidates_in(Oid class, Oid index, const char *name)
 	HeapTuple row;
 	bool is_null;
 
-	strlcpy(NameStr(first), beginning, NAMEDATALEN);
+	namestrcpy(&first, beginning);
 	last = first;
 	NameStr(last)[strlen(beginning)] = (char) UCHAR_MAX;
 	ScanKeyInit(&keys[0], column, BTGreaterEqualStrategyNumber, F_NAMEGE, NameGetDatum(&first));
@@ -102,17 +110,35 @@ candidates_in(Oid class, Oid index, const char *name)
 	return found;
 }
 
+/* Returns their number before the wait for the locks. */
+static int
+lock_predecessors(const char *name, Oid schema)
+{
+	List *relations = candidates_in(RelationRelationId, ClassNameNspIndexId, name);
+	List *constraints = candidates_in(ConstraintRelationId, ConstraintNameNspIndexId, name);
+	ListCell *cell;
+
+	foreach(cell, relations)
+		if (((Form_pg_class) lfirst(cell))->relnamespace == schema)
+			keep_relation(lfirst(cell));
+		else
+			relations = foreach_delete_current(relations, cell);
+	foreach(cell, constraints)
+		if (((Form_pg_constraint) lfirst(cell))->connamespace == schema)
+			keep_constraint(lfirst(cell));
+		else
+			constraints = foreach_delete_current(constraints, cell);
+	return list_length(relations) + list_length(constraints);
+}
+
 void
 kluster_keep_predecessors(const char *name, Oid schema)
 {
-	ListCell *cell;
+	int before = parts_of(name).number <= 0 ? 0 : lock_predecessors(name, schema);
 
-	if (parts_of(name).number <= 0)
-		return;
-	foreach(cell, candidates_in(RelationRelationId, ClassNameNspIndexId, name))
-		if (((Form_pg_class) lfirst(cell))->relnamespace == schema)
-			keep_relation(lfirst(cell));
-	foreach(cell, candidates_in(ConstraintRelationId, ConstraintNameNspIndexId, name))
-		if (((Form_pg_constraint) lfirst(cell))->connamespace == schema)
-			keep_constraint(lfirst(cell));
+	if (before > 0 && lock_predecessors(name, schema) < before)
+		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+						errmsg("could not serialize access due to concurrent DDL"),
+						errdetail("Another transaction has freed a name that comes before \"%s\".", name),
+						errhint("Run the transaction again.")));
 }

@@ -215,7 +215,17 @@ set_value(Oid relid, int64 value, bool called)
 	if (sequence == NULL)
 		return;
 	if (!has_own_position(relid) && !kluster_replaying() && is_rewritten(relid))
+	{
+		/* A rollback to the savepoint would take the restart back, but PostgreSQL keeps the value. */
+		if (IsSubTransaction())
+			ereport(
+				ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg(
+					 "setval() in a subtransaction cannot follow SET LOGGED or SET UNLOGGED of its sequence"),
+				 errhint("Commit before setval().")));
 		kluster_work_restart(relid, kluster_sequence_position);
+	}
 	if (!has_own_position(relid))
 	{
 		kluster_lock_sequence(relid);

@@ -22,8 +22,11 @@
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
+#include "utils/snapmgr.h"
+#include "utils/syscache.h"
 #include "utils/typcache.h"
 
+#include "base/assertion.h"
 #include "base/compat.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_work.h"
@@ -156,9 +159,10 @@ lock_referenced(Oid class, Oid object)
 static void
 lock_whole_type(Oid type)
 {
-	Oid inner = getBaseType(type) != type ? getBaseType(type)
-				: type_is_range(type)	  ? get_range_subtype(type)
-										  : get_element_type(type);
+	Oid inner = getBaseType(type) != type  ? getBaseType(type)
+				: type_is_range(type)	   ? get_range_subtype(type)
+				: type_is_multirange(type) ? get_multirange_range(type)
+										   : get_element_type(type);
 	TupleDesc fields;
 
 	lock_referenced(TypeRelationId, type);
@@ -173,17 +177,60 @@ lock_whole_type(Oid type)
 			lock_whole_type(TupleDescAttr(fields, i)->atttypid);
 }
 
+/* The other compute nodes do not read a body that is a string. */
+static bool
+may_have_constants(const ObjectAddress *dependent)
+{
+	HeapTuple row;
+	bool may;
+
+	if (dependent->classId != ProcedureRelationId)
+		return true;
+	row = SearchSysCache1(PROCOID, ObjectIdGetDatum(dependent->objectId));
+	KLUSTER_ASSERT(HeapTupleIsValid(row));
+	may = !heap_attisnull(row, Anum_pg_proc_proargdefaults, NULL) ||
+		  !heap_attisnull(row, Anum_pg_proc_prosqlbody, NULL);
+	ReleaseSysCache(row);
+	return may;
+}
+
+static bool
+needs_immutability(const ObjectAddress *dependent)
+{
+	return dependent->classId == RelationRelationId ||
+		   (dependent->classId == AttrDefaultRelationId &&
+			get_attgenerated(dependent->objectId, (AttrNumber) dependent->objectSubId) != '\0');
+}
+
+/* A function that PostgreSQL inlines need not be declared immutable, so only a change since its check is a conflict. */
+static void
+keep_immutable(Oid function)
+{
+	HeapTuple row;
+	TransactionId writer;
+
+	lock_immutability(function, AccessShareLock);
+	if (func_volatile(function) == PROVOLATILE_IMMUTABLE || !ActiveSnapshotSet())
+		return;
+	row = SearchSysCacheCopy1(PROCOID, ObjectIdGetDatum(function));
+	writer = HeapTupleHeaderGetXmin(row->t_data);
+	if (!TransactionIdIsCurrentTransactionId(writer) && XidInMVCCSnapshot(writer, GetActiveSnapshot()))
+		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+						errmsg("could not serialize access due to concurrent DDL"),
+						errdetail("Another transaction has changed function %s.", get_func_name(function)),
+						errhint("Run the transaction again.")));
+}
+
 /* Beyond the existence of the object. The other compute nodes have the entries in order, and need none of it. */
 static void
-lock_qualities(Form_pg_depend dependency)
+lock_qualities(const ObjectAddress *dependent, Form_pg_depend dependency)
 {
 	if (kluster_replaying())
 		return;
-	if (dependency->refclassid == TypeRelationId)
+	if (dependency->refclassid == TypeRelationId && may_have_constants(dependent))
 		lock_whole_type(dependency->refobjid);
-	else if (dependency->refclassid == ProcedureRelationId &&
-			 func_volatile(dependency->refobjid) == PROVOLATILE_IMMUTABLE)
-		lock_immutability(dependency->refobjid, AccessShareLock);
+	else if (dependency->refclassid == ProcedureRelationId && needs_immutability(dependent))
+		keep_immutable(dependency->refobjid);
 }
 
 static void
@@ -215,7 +262,7 @@ lock_for(Relation catalog, const ObjectAddress *dependent, const char *source)
 						 errmsg("a definition cannot name an object by its OID %u", dependency->refobjid),
 						 errdetail("Each compute node has its own OIDs."), errhint("Write the name.")));
 			lock_referenced(dependency->refclassid, dependency->refobjid);
-			lock_qualities(dependency);
+			lock_qualities(dependent, dependency);
 		}
 	}
 	systable_endscan(scan);

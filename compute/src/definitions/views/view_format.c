@@ -8,6 +8,7 @@
 #include "catalog/catalog.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_type.h"
+#include "common/hashfn.h"
 #include "common/string.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
@@ -21,6 +22,7 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 #include "utils/typcache.h"
+#include "utils/varlena.h"
 
 #include "definitions/log/ddl_store.h"
 #include "definitions/views/view_format.h"
@@ -105,8 +107,7 @@ shows_table_oid(Relation view, AttrNumber column)
 	const Query *query = linitial(view->rd_rules->rules[0]->actions);
 	const TargetEntry *target = list_nth(query->targetList, column - 1);
 
-	return target->resorigcol == TableOidAttributeNumber ||
-		   (target->resorigtbl == RelationRelationId && target->resorigcol == Anum_pg_class_oid);
+	return target->resorigcol == TableOidAttributeNumber;
 }
 
 /* One whose text gives the same value on the other compute nodes. */
@@ -248,13 +249,25 @@ take_text(Reader *reader)
 	return value.data;
 }
 
+/* One that was dropped meanwhile gets a number that is far from the OIDs of this node. */
+static Oid
+relation_named(const char *name)
+{
+	Oid relid = RangeVarGetRelid(makeRangeVarFromNameList(textToQualifiedNameList(cstring_to_text(name))),
+								 NoLock, true);
+
+	return OidIsValid(relid) ? relid
+							 : OID_MAX - hash_bytes((const unsigned char *) name, (int) strlen(name)) / 4;
+}
+
 static Datum
 value_of(Input *input, char *text)
 {
 	if (input->function.fn_oid == F_REGPROCIN && pg_str_endswith(text, ")"))
 		return DirectFunctionCall1(regprocedurein, CStringGetDatum(text));
-	if (input->function.fn_oid == F_OIDIN)
-		return DirectFunctionCall1(regclassin, CStringGetDatum(text));
+	if ((input->function.fn_oid == F_OIDIN || input->function.fn_oid == F_REGCLASSIN) &&
+		strspn(text, "-0123456789") == 0)
+		return ObjectIdGetDatum(relation_named(text));
 	return InputFunctionCall(&input->function, text, input->parameter, -1);
 }
 
