@@ -285,6 +285,9 @@ around_call(FmgrHookEventType event, FmgrInfo *function, Datum *argument)
 	kluster_guard_call(event, function);
 	if (event == FHET_START && kluster_replacement_of(function->fn_oid) != NULL)
 		function->fn_addr = kluster_replacement_of(function->fn_oid);
+
+	/* Last, because a call whose start fails has no end. */
+	kluster_follow_call(event);
 }
 
 /* PostgreSQL has checked the privileges of a query or of COPY. */
@@ -393,6 +396,7 @@ run_executor(QueryDesc *query, ScanDirection direction, uint64 count KLUSTER_ONC
 	bool is_outermost = kluster_track_run(query, direction);
 
 	TRACKED(is_outermost, {
+		kluster_fetch_cursor(query);
 		next_run(query, direction, count KLUSTER_ONCE_ARGUMENT);
 		kluster_track_ran(query, count, is_outermost);
 	});
@@ -698,6 +702,7 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 	{
 		/* Each step only gives what it has recorded to the parent, so their order does not matter. */
 		kluster_commit_scan_level(level);
+		kluster_commit_cursor_level();
 		kluster_end_changes_level(level, true);
 		kluster_commit_deferred_level(level);
 		kluster_work_end_subtransaction(mine, parent, true);

@@ -88,3 +88,17 @@ set role visitor
 begin; select mine()
 fetch all from c
 commit
+
+-- case: refcursor-and-writer-have-one-owner
+create role clerk; grant clerk to current_user
+create table t(id int primary key); insert into t values (1), (2), (3); create table log(n int); create table pay(id int primary key, n int); insert into pay values (1, 10), (2, 20), (3, 30); alter table pay enable row level security; create policy p on pay using (id = 1); grant select on pay to clerk
+create function pay_of(i int) returns int stable language plpgsql as $$ begin return (select n from pay where id = i); end $$
+create function list() returns refcursor security definer language plpgsql as $$ declare c refcursor := 'c'; begin open c no scroll for select id, pay_of(id) from t order by id; return c; end $$
+create function audit() returns int security definer language sql as $$ insert into log values (1) returning n $$
+set role clerk
+begin
+select list()
+select audit()
+fetch all c
+commit
+reset role

@@ -5,6 +5,9 @@
  * the statement is sent at once and not with the first FETCH. Rows that a cursor looks up later are not part
  * of this snapshot. So the cursor is read to its end before its own transaction changes such a table.
  *
+ * Such early work is done for the holder of the cursor: the code that has last opened or fetched it, or its caller once it has returned.
+ * Another reader gets the result only if it does not depend on the difference (expressions/reliance.h).
+ *
  * PostgreSQL can go back in its own tables, also with a cursor that was not declared with SCROLL. Rows of a shard must be
  * kept for this, which is done only if they are few.
  */
@@ -20,12 +23,13 @@
 #include "utils/portal.h"
 #include "utils/snapmgr.h"
 
+#include "base/assertion.h"
 #include "base/settings.h"
 #include "read/cursor.h"
+#include "read/joins/effects.h"
 #include "read/own_changes.h"
 #include "read/read_ahead.h"
 #include "read/scan.h"
-#include "table/watched_action.h"
 
 typedef struct Cursor
 {
@@ -35,11 +39,18 @@ typedef struct Cursor
 	bool calls_stable; /* functions, which can read any table */
 	bool calls_volatile;
 	bool is_finished;
-	KlusterSurroundings surroundings;
+	bool is_fetched;
+	KlusterSurroundings holder;
+	Oid role;				  /* of the session, when the holder got it */
+	int depth;				  /* of the holder */
+	KlusterReliance reliance; /* of the rows that were read ahead */
 	MemoryContextCallback forget;
 } Cursor;
 
 static dlist_head cursors = DLIST_STATIC_INIT(cursors);
+
+/* The running functions that can have a user or settings of their own. */
+static int depth = 0;
 
 /* PostgreSQL gives no name to the portal of a plain statement, which is read at once. */
 bool
@@ -55,6 +66,43 @@ forget(void *argument)
 }
 
 static void
+set_holder(Cursor *cursor, KlusterSurroundings holder)
+{
+	List *scans = kluster_scans_of(cursor->query->estate);
+	ListCell *cell;
+
+	cursor->holder = holder;
+	foreach(cell, scans)
+		((KlusterScan *) lfirst(cell))->surroundings = holder;
+	list_free(scans);
+}
+
+static void
+hand_over(Cursor *cursor, KlusterSurroundings holder)
+{
+	/* The level of a savepoint ends before its function does. */
+	if (depth <= cursor->depth)
+		holder.level = Min(holder.level, cursor->holder.level);
+	cursor->depth = depth;
+	cursor->role = GetOuterUserId();
+	set_holder(cursor, holder);
+}
+
+/* A function may have opened it for its caller, unless it is that of a loop. SET ROLE may be for the next FETCH, or end before it. */
+static bool
+is_reader_known(const Cursor *cursor)
+{
+	return cursor->role == GetOuterUserId() && (cursor->depth == 0 || cursor->is_fetched ||
+												(cursor->portal->cursorOptions & CURSOR_OPT_FAST_PLAN) == 0);
+}
+
+static KlusterReliance
+reliance_of(const Cursor *cursor)
+{
+	return kluster_reliance_of(kluster_coming_expressions(cursor->query->planstate, cursor->is_fetched));
+}
+
+static Cursor *
 note(QueryDesc *query, KlusterCalls calls)
 {
 	Cursor *cursor = MemoryContextAllocZero(query->estate->es_query_cxt, sizeof(Cursor));
@@ -63,11 +111,14 @@ note(QueryDesc *query, KlusterCalls calls)
 	cursor->query = query;
 	cursor->calls_stable = calls.stables > 0;
 	cursor->calls_volatile = calls.volatiles > 0;
-	cursor->surroundings = kluster_surroundings();
+	cursor->holder = kluster_surroundings();
+	cursor->role = GetOuterUserId();
+	cursor->depth = depth;
 	dlist_push_tail(&cursors, &cursor->link);
 	cursor->forget.func = forget;
 	cursor->forget.arg = cursor;
 	MemoryContextRegisterResetCallback(query->estate->es_query_cxt, &cursor->forget);
+	return cursor;
 }
 
 /* Does it keep the rows of the node below, and go back in them by itself? */
@@ -108,25 +159,35 @@ read_ahead(PlanState *top)
 		kluster_read_ahead(outerPlanState(top));
 }
 
-/*
- * Volatile functions should run in their turn. They can if the cursor finds its rows outside of the transaction (own_changes.h). It has no
- * snapshot there, so not if the user has asked for one.
- */
+/* Can its scans find their rows outside of the transaction (own_changes.h)? It has no snapshot there, so not if the user has asked for one. */
+static bool
+can_read_outside(const Cursor *cursor)
+{
+	ListCell *cell;
+
+	foreach(cell, cursor->query->plannedstmt->rtable)
+		if (kluster_is_changed_before(lfirst_node(RangeTblEntry, cell)->relid,
+									  cursor->query->snapshot->curcid))
+			return false;
+	return !IsolationUsesXactSnapshot() && kluster_consistent_reads != KLUSTER_CONSISTENT_ON;
+}
+
+/* Volatile functions should run in their turn. */
 static bool
 keeps_its_turn(const Cursor *cursor)
 {
-	CommandId command = cursor->query->snapshot->curcid;
-	ListCell *cell;
+	return cursor->calls_volatile && can_read_outside(cursor) &&
+		   !(cursor->calls_stable && kluster_has_changes_before(cursor->query->snapshot->curcid));
+}
 
-	if (!cursor->calls_volatile || IsolationUsesXactSnapshot() ||
-		kluster_consistent_reads == KLUSTER_CONSISTENT_ON)
+/* Rows for the wrong user would be of no use. The usual change is for a log, which the functions of the cursor do not read. */
+static bool
+awaits_reader(const Cursor *cursor, const List *changed)
+{
+	if (is_reader_known(cursor) ||
+		(kluster_repeats_scans(cursor->query->estate, changed) && !can_read_outside(cursor)))
 		return false;
-	if (cursor->calls_stable)
-		return !kluster_has_changes_before(command);
-	foreach(cell, cursor->query->plannedstmt->rtable)
-		if (kluster_is_changed_before(lfirst_node(RangeTblEntry, cell)->relid, command))
-			return false;
-	return true;
+	return reliance_of(cursor).on_user;
 }
 
 /* A cursor that locks must lock only the rows that are fetched. */
@@ -140,7 +201,8 @@ next_to_finish(const List *changed)
 		Cursor *cursor = dlist_container(Cursor, link, at.cur);
 
 		if (can_finish(cursor) && !keeps_its_turn(cursor) && !kluster_locks_rows(cursor->query->estate) &&
-			(cursor->calls_stable || kluster_repeats_scans(cursor->query->estate, changed)))
+			(cursor->calls_stable || kluster_repeats_scans(cursor->query->estate, changed)) &&
+			!awaits_reader(cursor, changed))
 			return cursor;
 	}
 	return NULL;
@@ -178,10 +240,20 @@ read_rest(Portal portal)
 }
 
 static void
-finish(void *portal)
+finish(void *argument)
 {
+	Cursor *cursor = argument;
+	Portal portal = cursor->portal;
+
 	if (can_read_ahead(portal))
+	{
+		MemoryContext caller;
+
 		read_rest(portal);
+		caller = MemoryContextSwitchTo(cursor->query->estate->es_query_cxt);
+		cursor->reliance = reliance_of(cursor);
+		MemoryContextSwitchTo(caller);
+	}
 	else
 	{
 		PortalCreateHoldStore(portal);
@@ -189,16 +261,60 @@ finish(void *portal)
 	}
 }
 
-/* A cursor that has outlived the SECURITY DEFINER function that opened it runs as the user of the session. */
-static KlusterSurroundings
-surroundings_of_reader(const Cursor *cursor)
+void
+kluster_fetch_cursor(const QueryDesc *query)
 {
-	KlusterSurroundings now = kluster_surroundings();
+	dlist_iter at;
 
-	if (now.context == 0 || (now.user != cursor->surroundings.user &&
-							 cursor->portal->creation_time != GetCurrentStatementStartTimestamp()))
-		return (KlusterSurroundings){.user = GetOuterUserId(), .level = cursor->surroundings.level};
-	return cursor->surroundings;
+	dlist_foreach(at, &cursors)
+	{
+		Cursor *cursor = dlist_container(Cursor, link, at.cur);
+
+		if (cursor->query != query)
+			continue;
+		if (!cursor->portal->atEnd)
+			kluster_require_to_hold(&cursor->reliance);
+		cursor->is_fetched = true;
+		if (cursor->depth != depth || cursor->holder.user != GetUserId())
+			hand_over(cursor, kluster_surroundings());
+	}
+}
+
+void
+kluster_follow_call(FmgrHookEventType event)
+{
+	dlist_iter at;
+
+	depth += event == FHET_START ? 1 : -1;
+	KLUSTER_ASSERT(depth >= 0);
+	dlist_foreach(at, &cursors)
+	{
+		Cursor *cursor = dlist_container(Cursor, link, at.cur);
+
+		if (cursor->depth <= depth)
+			continue;
+		/* After an error, only the rollback brings the user of the caller back. */
+		hand_over(cursor, event == FHET_END ? kluster_surroundings()
+											: (KlusterSurroundings){.user = GetOuterUserId()});
+		if (event == FHET_END && !cursor->is_fetched && !cursor->is_finished &&
+			cursor->portal->status == PORTAL_READY)
+			kluster_open_cursor(cursor->query->estate, is_reader_known(cursor));
+	}
+}
+
+void
+kluster_commit_cursor_level(void)
+{
+	int outer = dlist_is_empty(&cursors) ? 0 : kluster_surroundings().level - 1;
+	dlist_iter at;
+
+	dlist_foreach(at, &cursors)
+	{
+		Cursor *cursor = dlist_container(Cursor, link, at.cur);
+
+		if (cursor->holder.level > outer)
+			set_holder(cursor, (KlusterSurroundings){cursor->holder.user, cursor->holder.context, outer});
+	}
 }
 
 void
@@ -209,15 +325,15 @@ kluster_finish_cursors(Oid relid, CmdType operation)
 
 	if (dlist_is_empty(&cursors))
 		return;
-	changed = lappend_oid(list_copy(kluster_acted_on(relid, operation)), relid);
+	changed = kluster_changed_with(relid, operation);
 	while ((cursor = next_to_finish(changed)) != NULL)
 	{
 		/* The memory of the cursor can end with its query. */
-		KlusterSurroundings surroundings = surroundings_of_reader(cursor);
+		KlusterSurroundings surroundings = cursor->holder;
 		uint64 changes = kluster_noted_changes();
 
 		cursor->is_finished = true;
-		kluster_run_in(&surroundings, finish, cursor->portal);
+		kluster_run_in(&surroundings, finish, cursor);
 		/* They were made for rows that may never be fetched. */
 		if (kluster_noted_changes() != changes)
 			kluster_refuse_own_changes(relid);
@@ -267,10 +383,11 @@ kluster_start_cursor(QueryDesc *query, KlusterCalls calls)
 {
 	if (query->operation == CMD_SELECT && kluster_opens_cursor())
 	{
-		note(query, calls);
+		const Cursor *cursor = note(query, calls);
+
 		if ((ActivePortal->cursorOptions & CURSOR_OPT_HOLD) != 0)
 			note_held(ActivePortal->name);
-		kluster_open_cursor(query->estate);
+		kluster_open_cursor(query->estate, is_reader_known(cursor));
 	}
 }
 

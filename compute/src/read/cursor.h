@@ -7,6 +7,7 @@
 #include "postgres.h"
 
 #include "executor/execdesc.h"
+#include "fmgr.h"
 
 #include "read/calls.h"
 
@@ -18,6 +19,15 @@ extern bool kluster_opens_cursor(void);
 
 /* Sends the statements of a query that the executor has just started, if it belongs to a cursor. */
 extern void kluster_start_cursor(QueryDesc *query, KlusterCalls calls);
+
+/* Before the executor runs any query. Raises an error if it is a cursor whose rows were computed for another reader. */
+extern void kluster_fetch_cursor(const QueryDesc *query);
+
+/* For each function with SECURITY DEFINER or SET. Its cursors go to its caller when it ends. */
+extern void kluster_follow_call(FmgrHookEventType event);
+
+/* Before a subtransaction is committed. */
+extern void kluster_commit_cursor_level(void);
 
 /* Is it the query of a DECLARE with neither SCROLL nor NO SCROLL? `options`: those of the planner. */
 extern bool kluster_leaves_scroll_open(const Query *query, int options);

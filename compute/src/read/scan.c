@@ -17,11 +17,14 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
+#include "utils/snapmgr.h"
 
 #include "read/consistent_read.h"
 #include "read/cursor.h"
+#include "read/expressions/term.h"
 #include "read/indexes/locking_search.h"
 #include "read/indexes/portions.h"
+#include "read/joins/effects.h"
 #include "read/long_order.h"
 #include "read/joins/explain_work.h"
 #include "read/joins/key_filter.h"
@@ -341,19 +344,52 @@ start(ForeignScanState *node)
 		kluster_send_scan(scan, sql);
 }
 
-static uint64
-settings_of(const KlusterScan *scan)
+static bool
+has_subquery_value(Node *node, void *context)
 {
-	return kluster_digest_of_settings(((ForeignScan *) scan->node->ss.ps.plan)->fdw_exprs);
+	if (node == NULL)
+		return false;
+	if (IsA(node, Param))
+		return ((Param *) node)->paramkind == PARAM_EXEC;
+	return expression_tree_walker(node, has_subquery_value, NULL);
+}
+
+static List *
+values_of(const KlusterScan *scan)
+{
+	return ((ForeignScan *) scan->node->ss.ps.plan)->fdw_exprs;
 }
 
 static void
-start_and_note_settings(void *argument)
+note_reliance(KlusterScan *scan)
+{
+	EState *estate = scan->node->ss.ps.state;
+	MemoryContext caller = MemoryContextSwitchTo(estate->es_query_cxt);
+	List *inner = NIL;
+	ListCell *cell;
+
+	foreach(cell, has_subquery_value((Node *) values_of(scan), NULL) ? estate->es_subplanstates : NIL)
+		if (lfirst(cell) != NULL)
+			inner = lappend(inner, kluster_coming_expressions(lfirst(cell), false));
+	scan->values = kluster_reliance_of(values_of(scan));
+	scan->subqueries = kluster_reliance_of(inner);
+	MemoryContextSwitchTo(caller);
+}
+
+/* Its functions need the snapshot of its own statement, and its subqueries keep resources until that ends. */
+static void
+start_for_own_statement(void *argument)
 {
 	KlusterScan *scan = argument;
+	ResourceOwner owner = CurrentResourceOwner;
 
+	if (has_subquery_value((Node *) values_of(scan), NULL))
+		CurrentResourceOwner = scan->owner;
+	PushActiveSnapshot(scan->node->ss.ps.state->es_snapshot);
 	start(scan->node);
-	scan->early_settings = settings_of(scan);
+	PopActiveSnapshot();
+	CurrentResourceOwner = owner;
+	note_reliance(scan);
 }
 
 /* A value with effects waits until the scan is read. */
@@ -362,7 +398,7 @@ start_early(KlusterScan *scan)
 {
 	if (list_member_int(scan->query->risks, KLUSTER_EFFECT))
 		return;
-	kluster_run_in(&scan->surroundings, start_and_note_settings, scan);
+	kluster_run_in(&scan->surroundings, start_for_own_statement, scan);
 	scan->is_early = true;
 }
 
@@ -422,6 +458,42 @@ kluster_complete_scans(const List *changed)
 	}
 }
 
+List *
+kluster_changed_with(Oid relid, CmdType operation)
+{
+	return lappend_oid(list_copy(kluster_acted_on(relid, operation)), relid);
+}
+
+static bool
+reads_any(const KlusterScan *scan, const List *relids)
+{
+	const ListCell *cell;
+
+	foreach(cell, scan->relids)
+		if (list_member_oid(relids, lfirst_oid(cell)))
+			return true;
+	return false;
+}
+
+static bool
+note_as_repeated(PlanState *node, void *context)
+{
+	if (kluster_scan_in(node) != NULL)
+		kluster_scan_in(node)->repeats = true;
+	return planstate_tree_walker(node, note_as_repeated, NULL);
+}
+
+/* A recursion also repeats its scans without parameters, and does not tell them. */
+static void
+note_recursions(const EState *estate)
+{
+	const ListCell *cell;
+
+	foreach(cell, estate == NULL ? NIL : estate->es_subplanstates)
+		if (lfirst(cell) != NULL && IsA(lfirst(cell), RecursiveUnionState))
+			(void) note_as_repeated(innerPlanState(lfirst(cell)), NULL);
+}
+
 bool
 kluster_start_scans(EState *estate, Oid relid, CmdType operation)
 {
@@ -430,28 +502,20 @@ kluster_start_scans(EState *estate, Oid relid, CmdType operation)
 	dlist_iter at;
 
 	kluster_finish_cursors(relid, operation);
+	note_recursions(estate);
 	dlist_foreach(at, &open_scans)
 	{
 		KlusterScan *scan = dlist_container(KlusterScan, link, at.cur);
 
 		repeat = repeat || (scan->repeats && scan->node->ss.ps.state == estate);
-		if (can_start(scan))
+		if (can_start(scan) &&
+			(!scan->awaits_reader || reads_any(scan, kluster_changed_with(relid, operation))))
 			start_early(scan);
 		has_portions = has_portions || scan->portions != NULL;
 	}
 	if (has_portions)
-		kluster_complete_scans(lappend_oid(list_copy(kluster_acted_on(relid, operation)), relid));
+		kluster_complete_scans(kluster_changed_with(relid, operation));
 	return repeat;
-}
-
-static bool
-has_subquery_value(Node *node, void *context)
-{
-	if (node == NULL)
-		return false;
-	if (IsA(node, Param))
-		return ((Param *) node)->paramkind == PARAM_EXEC;
-	return expression_tree_walker(node, has_subquery_value, NULL);
 }
 
 void
@@ -463,7 +527,7 @@ kluster_await_parameters(EState *estate)
 	{
 		KlusterScan *scan = lfirst(cell);
 
-		if (has_subquery_value((Node *) ((ForeignScan *) scan->node->ss.ps.plan)->fdw_exprs, NULL))
+		if (has_subquery_value((Node *) values_of(scan), NULL))
 			scan->depends = scan->repeats = true;
 	}
 }
@@ -498,16 +562,10 @@ bool
 kluster_repeats_scans(EState *estate, const List *relids)
 {
 	ListCell *cell;
-	ListCell *table;
 
 	foreach(cell, kluster_scans_of(estate))
-	{
-		const KlusterScan *scan = lfirst(cell);
-
-		foreach(table, scan->repeats ? scan->relids : NIL)
-			if (list_member_oid(relids, lfirst_oid(table)))
-				return true;
-	}
+		if (((KlusterScan *) lfirst(cell))->repeats && reads_any(lfirst(cell), relids))
+			return true;
 	return false;
 }
 
@@ -529,6 +587,7 @@ has_repeated_scan(PlanState *node, void *scans)
 bool
 kluster_has_repeated_scan(PlanState *node)
 {
+	note_recursions(node->state);
 	return has_repeated_scan(node, kluster_scans_of(node->state));
 }
 
@@ -561,7 +620,7 @@ can_wait_for_keys(KlusterScan *scan)
 }
 
 void
-kluster_open_cursor(EState *estate)
+kluster_open_cursor(EState *estate, bool is_reader_known)
 {
 	dlist_iter at;
 
@@ -569,9 +628,15 @@ kluster_open_cursor(EState *estate)
 	{
 		KlusterScan *scan = dlist_container(KlusterScan, link, at.cur);
 
+		if (scan->node->ss.ps.state != estate || !can_start(scan))
+			continue;
+		if (!is_reader_known)
+			note_reliance(scan);
+		scan->awaits_reader =
+			!is_reader_known && (kluster_relies(&scan->values) || kluster_relies(&scan->subqueries));
 		/* Scans with row locks start later, because rows are locked when they are fetched. */
-		if (scan->node->ss.ps.state == estate && scan->access == KLUSTER_READ && can_start(scan) &&
-			is_alone(scan) && !can_wait_for_keys(scan))
+		if (!scan->awaits_reader && scan->access == KLUSTER_READ && is_alone(scan) &&
+			!can_wait_for_keys(scan))
 			start_early(scan);
 	}
 }
@@ -664,9 +729,10 @@ follow_reader(KlusterScan *scan)
 	char *sent;
 
 	scan->is_early = false;
-	if (settings_of(scan) != scan->early_settings)
-		stop(scan);
-	if (GetUserId() == scan->surroundings.user || scan->query->count == 0)
+	if (scan->query->counts_on_utc)
+		kluster_require_utc();
+	kluster_require_to_hold(&scan->subqueries);
+	if (kluster_still_holds(&scan->values))
 		return;
 	scan->surroundings = kluster_surroundings();
 	sent = pstrdup(scan->query->filled.data);

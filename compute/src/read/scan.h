@@ -11,6 +11,7 @@
 #include "utils/resowner.h"
 
 #include "base/compat.h"
+#include "read/expressions/reliance.h"
 #include "read/expressions/surroundings.h"
 #include "remote/connection.h"
 #include "read/aggregate_result.h"
@@ -33,8 +34,10 @@ typedef struct KlusterScan
 	int level;						  /* of the subtransaction that its statement belongs to */
 	ResourceOwner owner;			  /* of its statement */
 	KlusterSurroundings surroundings; /* in which its statement has begun */
-	bool is_early;		   /* it has started before anybody asked for a row, and nobody has since */
-	uint64 early_settings; /* a digest of those that its values had then */
+	bool is_early;				/* it has started before anybody asked for a row, and nobody has since */
+	KlusterReliance values;		/* of the values that it had then, which can be computed again ... */
+	KlusterReliance subqueries; /* ... except for the results of subqueries */
+	bool awaits_reader;			/* of its cursor, on whom its values depend */
 	bool done;
 	bool has_query_begun;			  /* a scan of its query has asked for a connection (consistent_read.h) */
 	bool has_ended;					  /* and will not run again */
@@ -90,11 +93,15 @@ extern void kluster_start_plain_scans(EState *estate);
 
 /*
  * Call it when a cursor is opened. Starts its independent scans, so that it returns the rows of this moment.
+ * If `is_reader_known` is false, those that depend on the reader wait for another call.
  */
-extern void kluster_open_cursor(EState *estate);
+extern void kluster_open_cursor(EState *estate, bool is_reader_known);
 
 /* Does the statement lock rows while it reads them? */
 extern bool kluster_locks_rows(EState *estate);
+
+/* The table, and those that the foreign keys of its shard change with it. */
+extern List *kluster_changed_with(Oid relid, CmdType operation);
 
 /* Does it read one of these tables again during its execution? */
 extern bool kluster_repeats_scans(EState *estate, const List *relids);

@@ -3,11 +3,7 @@
  */
 #include "postgres.h"
 
-#include "common/hashfn.h"
 #include "miscadmin.h"
-#include "nodes/nodeFuncs.h"
-#include "utils/builtins.h"
-#include "utils/fmgroids.h"
 #include "utils/guc_tables.h"
 
 #include "base/compat.h"
@@ -82,30 +78,4 @@ kluster_run_in(const KlusterSurroundings *surroundings, void (*work)(void *argum
 	/* What the query has set must not reach the function either. */
 	AtEOXact_GUC(false, level);
 	SetUserIdAndSecContext(now.user, now.context);
-}
-
-static bool
-note_settings(Node *node, void *context)
-{
-	uint64 *digest = context;
-	Oid function = node != NULL && IsA(node, FuncExpr) ? ((FuncExpr *) node)->funcid : InvalidOid;
-	const Const *name = function == F_CURRENT_SETTING_TEXT || function == F_CURRENT_SETTING_TEXT_BOOL
-							? linitial(((FuncExpr *) node)->args)
-							: NULL;
-	const char *value = NULL;
-
-	if (name != NULL && IsA(name, Const) && !name->constisnull)
-		value = GetConfigOption(TextDatumGetCString(name->constvalue), true, false);
-	if (value != NULL)
-		*digest = hash_bytes_extended((const unsigned char *) value, (int) strlen(value), *digest);
-	return expression_tree_walker(node, note_settings, context);
-}
-
-uint64
-kluster_digest_of_settings(List *expressions)
-{
-	uint64 digest = 0;
-
-	(void) note_settings((Node *) expressions, &digest);
-	return digest;
 }

@@ -9,8 +9,6 @@
 
 #include "postgres.h"
 
-#include "nodes/pg_list.h"
-
 typedef struct KlusterSurroundings
 {
 	Oid user;
@@ -23,8 +21,5 @@ extern KlusterSurroundings kluster_surroundings(void);
 /* After an error, the rollback brings the present ones back. */
 extern void
 kluster_run_in(const KlusterSurroundings *surroundings, void (*work)(void *argument), void *argument);
-
-/* Of the present values of the settings that the expressions name in current_setting(). */
-extern uint64 kluster_digest_of_settings(List *expressions);
 
 #endif

@@ -51,9 +51,19 @@ typedef struct Reading
 {
 	KlusterEffects effects;
 	PlanState *parent;
-	bool has_begun; /* the parent */
-	List *skipped;	/* subqueries that are not computed ahead */
+	bool has_begun;	  /* the parent */
+	List *skipped;	  /* subqueries that are not computed ahead */
+	List **collected; /* takes the expressions instead of `effects`; NULL: nothing does */
 } Reading;
+
+static void
+note_expressions(List *expressions, Reading *reading)
+{
+	if (reading->collected != NULL)
+		*reading->collected = lappend(*reading->collected, expressions);
+	else
+		kluster_add_effects((Node *) expressions, &reading->effects);
+}
 
 static bool note_child(PlanState *node, void *context);
 
@@ -66,7 +76,7 @@ note_node(PlanState *node, bool has_begun, Reading *reading)
 	const KlusterScan *scan = kluster_scan_in(node);
 
 	check_stack_depth();
-	kluster_add_effects((Node *) other_expressions(node->plan, has_begun), effects);
+	note_expressions(other_expressions(node->plan, has_begun), reading);
 	effects->locks_rows |=
 		IsA(node, LockRowsState) || (scan != NULL && !has_begun && scan->access != KLUSTER_READ);
 	/* A recursion may have no end. */
@@ -114,8 +124,8 @@ note_child(PlanState *node, void *context)
 	if (IsA(node, ModifyTableState) || is_skipped(node, reading) ||
 		(has_begun && kluster_reads_all_first(reading->parent)))
 		return false;
-	kluster_add_effects((Node *) node->plan->targetlist, &reading->effects);
-	kluster_add_effects((Node *) node->plan->qual, &reading->effects);
+	note_expressions(node->plan->targetlist, reading);
+	note_expressions(node->plan->qual, reading);
 	note_node(node, has_begun, reading);
 	return false;
 }
@@ -164,4 +174,13 @@ kluster_reading_effects(PlanState *node, KlusterBufferKind kind)
 		kluster_add_effects((Node *) node->plan->qual, &reading.effects);
 	note_node(node, true, &reading);
 	return reading.effects;
+}
+
+List *
+kluster_coming_expressions(PlanState *node, bool has_begun)
+{
+	List *expressions = list_make2(node->plan->targetlist, node->plan->qual);
+
+	note_node(node, has_begun, &(Reading){.collected = &expressions});
+	return expressions;
 }

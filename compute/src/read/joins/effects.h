@@ -15,6 +15,9 @@ extern KlusterEffects kluster_reading_effects(PlanState *node, KlusterBufferKind
 /* The same for all rows of a node. */
 extern KlusterEffects kluster_node_effects(PlanState *node);
 
+/* What a node and those below it compute for its remaining rows. `has_begun`: it has returned a row. */
+extern List *kluster_coming_expressions(PlanState *node, bool has_begun);
+
 /* The SubPlans in expressions of a plan. */
 extern List *kluster_subqueries_in(List *expressions);
 

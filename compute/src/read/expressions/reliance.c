@@ -1,0 +1,245 @@
+/*
+ * reliance.c: looks at the functions of expressions. PostgreSQL has no hook for reading a setting or the user, so a function whose body
+ * is a text is judged by its words.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/transam.h"
+#include "catalog/pg_proc.h"
+#include "common/hashfn.h"
+#include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
+#include "parser/scansup.h"
+#include "utils/builtins.h"
+#include "utils/catcache.h"
+#include "utils/fmgroids.h"
+#include "utils/guc_tables.h"
+#include "utils/syscache.h"
+
+#include "base/compat.h"
+#include "read/expressions/reliance.h"
+
+#define BLANKS " \t\r\n"
+
+static const char *const formats[] = {"TimeZone",			"DateStyle",	"IntervalStyle",
+									  "extra_float_digits", "bytea_output", "lc_monetary",
+									  "lc_numeric",			"lc_time",		"default_text_search_config"};
+
+/* Queries count because of privileges and policies. */
+static const char *const words_of_user[] = {"current_user",		   "current_role", "user",	"pg_has_role",
+											"row_security_active", "from",		   "table", "execute",
+											"query_to_xml",		   "table_to_xml"};
+
+typedef struct Search
+{
+	KlusterReliance found;
+	List *seen; /* OIDs of functions */
+	List *
+		definers; /* rows of functions with SECURITY DEFINER. They come last, because the user does not matter in them */
+} Search;
+
+static bool note_node(Node *node, void *context);
+static bool note_function(Oid function, void *context);
+
+static void
+note_word(Search *search, const char *word)
+{
+	for (size_t i = 0; i < lengthof(words_of_user); i++)
+		search->found.on_user |= strcmp(word, words_of_user[i]) == 0;
+	search->found.on_user |= strstr(word, "_privilege") != NULL;
+	if (strstr(word, "current_schema") != NULL)
+		search->found.settings = lappend(search->found.settings, pstrdup("search_path"));
+}
+
+/* `argument`: the text behind the parenthesis of current_setting(). */
+static void
+note_written_setting(Search *search, const char *argument)
+{
+	const char *end = *argument == '\'' ? strchr(argument + 1, '\'') : NULL;
+
+	if (end != NULL && end[1 + strspn(end + 1, BLANKS)] != '|' && end > argument + 1)
+		search->found.settings = lappend(search->found.settings, pnstrdup(argument + 1, end - argument - 1));
+	else
+		search->found.on_any_setting = true;
+}
+
+static void
+note_namesakes(Search *search, const char *name)
+{
+	CatCList *namesakes = SearchSysCacheList1(PROCNAMEARGSNSP, CStringGetDatum(name));
+
+	for (int i = 0; i < namesakes->n_members; i++)
+		(void) note_function(((Form_pg_proc) GETSTRUCT(&namesakes->members[i]->tuple))->oid, search);
+	ReleaseSysCacheList(namesakes);
+}
+
+static void
+note_text(Search *search, const char *at)
+{
+	while (*at != '\0')
+	{
+		int length = 0;
+		const char *word;
+
+		while (isalnum((unsigned char) at[length]) || at[length] == '_' || IS_HIGHBIT_SET(at[length]))
+			length++;
+		if (length == 0 || length >= NAMEDATALEN)
+		{
+			at += Max(length, 1);
+			continue;
+		}
+		word = at[length] == '"' ? pnstrdup(at, length) : downcase_truncate_identifier(at, length, false);
+		at += length + strspn(at + length, "\"" BLANKS);
+		note_word(search, word);
+		if (*at == '(' && strcmp(word, "current_setting") == 0)
+			note_written_setting(search, at + 1 + strspn(at + 1, BLANKS));
+		else if (*at == '(')
+			note_namesakes(search, word);
+	}
+}
+
+static void
+note_body(Search *search, HeapTuple function)
+{
+	bool is_text;
+	Datum body = SysCacheGetAttr(PROCOID, function, Anum_pg_proc_prosqlbody, &is_text);
+
+	check_stack_depth();
+	if (is_text)
+		note_text(search,
+				  TextDatumGetCString(SysCacheGetAttr(PROCOID, function, Anum_pg_proc_prosrc, &is_text)));
+	else
+		(void) note_node(stringToNode(TextDatumGetCString(body)), search);
+}
+
+static bool
+note_function(Oid function, void *context)
+{
+	Search *search = context;
+	HeapTuple tuple = function == F_NOW || list_member_oid(search->seen, function)
+						  ? NULL
+						  : SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	if (((Form_pg_proc) GETSTRUCT(tuple))->provolatile != PROVOLATILE_IMMUTABLE)
+	{
+		search->seen = lappend_oid(search->seen, function);
+		search->found.on_formats = true;
+		if (function < FirstNormalObjectId)
+			note_word(search, NameStr(((Form_pg_proc) GETSTRUCT(tuple))->proname));
+		else if (((Form_pg_proc) GETSTRUCT(tuple))->prosecdef)
+			search->definers = lappend(search->definers, heap_copytuple(tuple));
+		else
+			note_body(search, tuple);
+	}
+	ReleaseSysCache(tuple);
+	return false;
+}
+
+static void
+note_setting(Search *search, const Const *name)
+{
+	if (IsA(name, Const) && !name->constisnull)
+		search->found.settings = lappend(search->found.settings, TextDatumGetCString(name->constvalue));
+	else
+		search->found.on_any_setting = true;
+}
+
+static bool
+note_node(Node *node, void *context)
+{
+	Search *search = context;
+	const FuncExpr *call = (FuncExpr *) node;
+
+	if (node == NULL)
+		return false;
+	if (IsA(node, Query))
+	{
+		search->found.on_user |= ((Query *) node)->rtable != NIL;
+		return query_tree_walker((Query *) node, note_node, search, 0);
+	}
+	if (IsA(node, SQLValueFunction) && exprType(node) == NAMEOID)
+		note_word(search,
+				  ((SQLValueFunction *) node)->op == SVFOP_CURRENT_SCHEMA ? "current_schema" : "user");
+	else if (IsA(node, SQLValueFunction))
+		search->found.on_formats |= exprType(node) != TIMESTAMPTZOID;
+	else if (IsA(node, FuncExpr) &&
+			 (call->funcid == F_CURRENT_SETTING_TEXT || call->funcid == F_CURRENT_SETTING_TEXT_BOOL))
+		note_setting(search, linitial(call->args));
+	else
+		(void) check_functions_in_node(node, note_function, search);
+	return expression_tree_walker(node, note_node, search);
+}
+
+/* A setting of the application is unknown at first, and empty once its change has ended. */
+static uint64
+with_setting(uint64 digest, const char *name)
+{
+	const char *value = GetConfigOption(name, true, false);
+
+	if (value == NULL || *value == '\0')
+		return digest;
+	digest = hash_bytes_extended((const unsigned char *) name, (int) strlen(name), digest);
+	return hash_bytes_extended((const unsigned char *) value, (int) strlen(value), digest);
+}
+
+static uint64
+digest_of(const KlusterReliance *reliance)
+{
+	uint64 digest = reliance->on_user ? GetUserId() : 0;
+	int count = 0;
+	struct config_generic **parameters = reliance->on_any_setting ? kluster_all_parameters(&count) : NULL;
+	const ListCell *cell;
+
+	for (int i = 0; i < count; i++)
+		if ((parameters[i]->flags & GUC_CUSTOM_PLACEHOLDER) != 0)
+			digest = with_setting(digest, parameters[i]->name);
+	for (size_t i = 0; reliance->on_formats && i < lengthof(formats); i++)
+		digest = with_setting(digest, formats[i]);
+	foreach(cell, reliance->settings)
+		digest = with_setting(digest, lfirst(cell));
+	return digest;
+}
+
+KlusterReliance
+kluster_reliance_of(List *expressions)
+{
+	Search search = {0};
+	bool on_user;
+
+	(void) note_node((Node *) expressions, &search);
+	on_user = search.found.on_user;
+	for (int i = 0; i < list_length(search.definers); i++)
+		note_body(&search, list_nth(search.definers, i));
+	search.found.on_user = on_user;
+	search.found.digest = digest_of(&search.found);
+	return search.found;
+}
+
+bool
+kluster_relies(const KlusterReliance *reliance)
+{
+	return reliance->on_user || reliance->on_formats || reliance->on_any_setting || reliance->settings != NIL;
+}
+
+bool
+kluster_still_holds(const KlusterReliance *reliance)
+{
+	return digest_of(reliance) == reliance->digest;
+}
+
+void
+kluster_require_to_hold(const KlusterReliance *reliance)
+{
+	if (!kluster_still_holds(reliance))
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			 errmsg("cannot read this cursor as another user or with other settings"),
+			 errdetail(
+				 "Values that depend on them were computed early, to keep the rows as they were when it was opened."),
+			 errhint(
+				 "Change the role or the settings before the cursor is opened, or after its last FETCH.")));
+}
