@@ -97,6 +97,7 @@
 #include "topology/freshness.h"
 #include "topology/topology.h"
 #include "workload/former_roles.h"
+#include "workload/tokens.h"
 #include "workload/tracking.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
@@ -157,6 +158,9 @@ authenticated(Port *port, int status)
 static void
 analyzed(ParseState *state, Query *query, JumbleState *jumble)
 {
+	/* pg_stat_statements, which calls this first, would look for the constants again and overrun its buffer. It skips a query without an id. */
+	if (kluster_may_read_otherwise(state->p_sourcetext, query->stmt_location, query->stmt_len))
+		query->queryId = 0;
 	if (other_analysis != NULL)
 		other_analysis(state, query, jumble);
 	kluster_track_parsed(state);

@@ -25,3 +25,8 @@ fetch 1 from c
 select bump()
 fetch all from c
 commit
+
+-- case: value-in-text-after-changed-quoting
+set standard_conforming_strings = off; select 'C:\' as folder, 'confidential' as word
+reset standard_conforming_strings
+K: do $$ begin assert not exists (select from kluster.statements() where database = current_database() and query like '%confidential%'); end $$
