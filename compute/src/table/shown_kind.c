@@ -23,6 +23,7 @@
 #include "catalog/pg_class.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
+#include "catalog/pg_statistic.h"
 #include "catalog/pg_type.h"
 #include "commands/extension.h"
 #include "fmgr.h"
@@ -151,6 +152,7 @@ typedef struct Replacement
 	Oid kind_function; /* InvalidOid: the real kind is shown */
 	Oid triggers_function;
 	Oid children_function;
+	Oid list_function;
 	bool replaces_calls; /* see shown_index.h */
 } Replacement;
 
@@ -260,6 +262,29 @@ dumped_persistence(Var *column)
 	return (Node *) choice;
 }
 
+static bool
+is_inherited_flag(const Var *column, const Replacement *replacement)
+{
+	const RangeTblEntry *source = source_of(column, replacement);
+
+	return column->varattno == Anum_pg_statistic_stainherit && source != NULL &&
+		   source->relid == StatisticRelationId;
+}
+
+/* stainherit AND listed_kind(starelid, 'p') = 'p', because the rows in the parts of a distributed table are its own. */
+static Node *
+shown_inherited_flag(Var *column, Oid function)
+{
+	Expr *parent = letter_constant(RELKIND_PARTITIONED_TABLE);
+	FuncExpr *kind = makeFuncExpr(function, CHAROID,
+								  list_make2(kluster_sibling_oid(column, Anum_pg_statistic_starelid), parent),
+								  InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL);
+	FuncExpr *stays = makeFuncExpr(F_CHAREQ, BOOLOID, list_make2(kind, parent), InvalidOid, InvalidOid,
+								   COERCE_EXPLICIT_CALL);
+
+	return (Node *) make_andclause(list_make2(column, stays));
+}
+
 /* A subquery would get the column of some row of the group, also where the grouping set makes it NULL. */
 static bool
 refuse_grouped_columns(Node *node, void *replacement)
@@ -297,6 +322,9 @@ replace_columns(Node *node, void *context)
 	if (IsA(node, Var) && is_in_catalog((Var *) node, Anum_pg_class_relpersistence, replacement) &&
 		kluster_dumps_foreign_tables())
 		return dumped_persistence((Var *) node);
+	if (OidIsValid(replacement->list_function) && IsA(node, Var) &&
+		is_inherited_flag((Var *) node, replacement))
+		return shown_inherited_flag((Var *) node, replacement->list_function);
 	function = IsA(node, Var) ? function_for((Var *) node, replacement) : InvalidOid;
 	if (OidIsValid(function))
 		return shown((Var *) node, function);
@@ -338,6 +366,7 @@ show_whole_tables(Query *query, Replacement *replacement)
 	Oid listed_kind = find_function("listed_kind", CHAROID);
 
 	kluster_hide_unlisted_rows(query, &wish);
+	replacement->list_function = listed_kind;
 	if (!wish.as_ordinary || !OidIsValid(listed_kind))
 		return;
 	replacement->kind_function = listed_kind;

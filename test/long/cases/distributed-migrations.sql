@@ -126,3 +126,10 @@ create table t(id int primary key) partition by list (id)
 K: alter table t set (shard = 2)
 B: create table rest partition of t default
 K: select 1 / count(*) from pg_foreign_table where ftrelid = 'rest'::regclass and 'shard=2' = any (ftoptions)
+
+-- case: rows-from-before-distribution
+create table t (id int primary key, a text); insert into t select g, 'old' from generate_series(1, 20) g; analyze t
+K: alter table t set (distribute_by = id, partitions = 2)
+update t set a = 'new'; analyze t
+select most_common_vals::text from pg_stats where tablename = 't' and attname = 'a'
+select most_common_vals::text from pg_stats where tablename = 't' and attname = 'a' and not inherited
