@@ -72,3 +72,9 @@ create table p (id int primary key); create table c (id int primary key, p bigin
 create function f() returns trigger language plpgsql as $$ begin insert into audit select old.id, count(*) from c; return null; end $$; create trigger f after delete on p for each row execute function f()
 delete from p
 select * from audit order by id
+
+-- case: cascade-diamond-with-no-action
+create table tenant (id int primary key); create table project (id int primary key, tenant int references tenant on delete cascade); create table task (id int primary key, tenant int references tenant on delete cascade, project int references project)
+insert into tenant values (1); insert into project values (1, 1); insert into task values (1, 1, 1)
+delete from tenant
+select count(*) from task

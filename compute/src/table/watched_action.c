@@ -3,13 +3,6 @@
  */
 #include "postgres.h"
 
-#include "access/genam.h"
-#include "access/htup_details.h"
-#include "access/table.h"
-#include "catalog/pg_class.h"
-#include "catalog/pg_trigger.h"
-#include "commands/trigger.h"
-#include "utils/fmgroids.h"
 #include "utils/hsearch.h"
 #include "utils/inval.h"
 #include "utils/memutils.h"
@@ -17,6 +10,7 @@
 
 #include "base/assertion.h"
 #include "index/index_sources.h"
+#include "table/action_order.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "table/keys/overflow.h"
@@ -28,25 +22,20 @@
 bool kluster_in_watched_action = false;
 bool (*kluster_watches_all_actions)(void) = NULL;
 
-typedef struct Change
-{
-	Oid relid;
-	CmdType command;
-} Change;
-
 /* Where the actions for a change lead. */
 typedef struct Reach
 {
-	Change change; /* first, as the key of the cache */
+	KlusterTableChange change; /* first, as the key of the cache */
 	bool is_watched;
-	List *tables; /* whose definitions were looked at */
+	List *tables; /* that the actions of shards change */
+	List *seen;	  /* whose definitions were looked at */
 } Reach;
 
 typedef struct Walk
 {
 	CmdType command; /* of the first change */
 	List *tables;
-	List *harmless; /* of Change: followed to their ends already */
+	List *harmless; /* of KlusterTableChange: followed to their ends already */
 	List *levels;	/* at which each of `harmless` was reached */
 } Walk;
 
@@ -68,58 +57,9 @@ count_change_of_server(Datum argument, int catalog, uint32 hash)
 	invalidations++;
 }
 
-static bool
-has_trigger_for(Change change)
-{
-	Relation catalog = table_open(TriggerRelationId, AccessShareLock);
-	int event = change.command == CMD_DELETE ? TRIGGER_TYPE_DELETE : TRIGGER_TYPE_UPDATE;
-	ScanKeyData key;
-	SysScanDesc scan;
-	HeapTuple tuple;
-	bool has = false;
-
-	ScanKeyInit(&key, Anum_pg_trigger_tgrelid, BTEqualStrategyNumber, F_OIDEQ,
-				ObjectIdGetDatum(change.relid));
-	scan = systable_beginscan(catalog, TriggerRelidNameIndexId, true, NULL, 1, &key);
-	while (!has && HeapTupleIsValid(tuple = systable_getnext(scan)))
-	{
-		Form_pg_trigger trigger = (Form_pg_trigger) GETSTRUCT(tuple);
-
-		has = (trigger->tgtype & event) != 0 && trigger->tgenabled != TRIGGER_DISABLED;
-	}
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
-	return has;
-}
-
-/* From the catalogs, because opening the table would lock it. */
-static bool
-is_noticed(Change change)
-{
-	HeapTuple tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(change.relid));
-	bool has_rules;
-
-	if (!HeapTupleIsValid(tuple))
-		return false;
-	has_rules = ((Form_pg_class) GETSTRUCT(tuple))->relhasrules;
-	ReleaseSysCache(tuple);
-	return has_rules || has_trigger_for(change);
-}
-
-/* What the action of a key does to its table; CMD_NOTHING: it only checks. */
-static Change
-caused_by(const KlusterForeignKeyEntry *key, CmdType command)
-{
-	char action = command == CMD_DELETE ? key->on_delete : key->on_update;
-
-	if (action == FKCONSTR_ACTION_NOACTION || action == FKCONSTR_ACTION_RESTRICT)
-		return (Change){key->relid, CMD_NOTHING};
-	return (Change){key->relid, action == FKCONSTR_ACTION_CASCADE ? command : CMD_UPDATE};
-}
-
 /* The shard would leave the index columns as they were. */
 static bool
-sets_index_source(const KlusterForeignKeyEntry *key, Change caused)
+sets_index_source(const KlusterForeignKeyEntry *key, KlusterTableChange caused)
 {
 	return caused.command == CMD_UPDATE && kluster_has_index_source(key->relid, key->columns, key->count);
 }
@@ -133,13 +73,13 @@ copies_stand_in(const Walk *walk, const KlusterForeignKeyEntry *key)
 }
 
 static bool
-is_harmless(const Walk *walk, Change change, int level)
+is_harmless(const Walk *walk, KlusterTableChange change, int level)
 {
 	ListCell *cell;
 
 	foreach(cell, walk->harmless)
 	{
-		const Change *known = lfirst(cell);
+		const KlusterTableChange *known = lfirst(cell);
 
 		if (known->relid == change.relid && known->command == change.command &&
 			level <= list_nth_int(walk->levels, foreach_current_index(cell)))
@@ -150,7 +90,7 @@ is_harmless(const Walk *walk, Change change, int level)
 
 /* A circle of keys ends here too, because it has no last level. */
 static bool
-leads_to_watcher(Walk *walk, Change change, int level)
+leads_to_watcher(Walk *walk, KlusterTableChange change, int level)
 {
 	ListCell *cell;
 
@@ -161,25 +101,26 @@ leads_to_watcher(Walk *walk, Change change, int level)
 	foreach(cell, kluster_foreign_keys_of(change.relid, 0))
 	{
 		const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(lfirst_oid(cell));
-		Change caused = caused_by(key, change.command);
+		KlusterTableChange caused = kluster_caused_by(key, change.command);
 
 		if (key->referenced != change.relid || caused.command == CMD_NOTHING ||
 			kluster_is_compute_key(key->constraint))
 			continue;
 		walk->tables = list_append_unique_oid(walk->tables, caused.relid);
-		if (kluster_watches_all_actions() || is_noticed(caused) || sets_index_source(key, caused) ||
+		if (kluster_watches_all_actions() || kluster_is_noticed(caused) || sets_index_source(key, caused) ||
 			copies_stand_in(walk, key) || leads_to_watcher(walk, caused, level + 1))
 			return true;
 	}
 	walk->levels = lappend_int(walk->levels, level);
-	walk->harmless = lappend(walk->harmless, memcpy(palloc(sizeof(Change)), &change, sizeof(Change)));
+	walk->harmless = lappend(walk->harmless,
+							 memcpy(palloc(sizeof(KlusterTableChange)), &change, sizeof(KlusterTableChange)));
 	return false;
 }
 
 static void
 begin_cache(void)
 {
-	HASHCTL control = {.keysize = sizeof(Change), .entrysize = sizeof(Reach)};
+	HASHCTL control = {.keysize = sizeof(KlusterTableChange), .entrysize = sizeof(Reach)};
 
 	if (cache_context == NULL)
 	{
@@ -198,7 +139,7 @@ begin_cache(void)
 static const Reach *
 reach_of(Oid relid, CmdType command)
 {
-	Change change = {relid, command};
+	KlusterTableChange change = {relid, command};
 	Walk walk = {.command = command};
 	MemoryContext caller;
 	Reach found = {.change = change};
@@ -210,9 +151,10 @@ reach_of(Oid relid, CmdType command)
 	kept = hash_search(cache, &change, HASH_FIND, NULL);
 	if (kept != NULL)
 		return kept;
-	found.is_watched = leads_to_watcher(&walk, change, 0);
+	found.is_watched = leads_to_watcher(&walk, change, 0) || kluster_order_matters(change, &found.seen);
 	caller = MemoryContextSwitchTo(cache_context);
 	found.tables = list_copy(walk.tables);
+	found.seen = list_concat_copy(found.seen, walk.tables);
 	MemoryContextSwitchTo(caller);
 	kept = hash_search(cache, &change, HASH_ENTER, NULL);
 	*kept = found;
@@ -250,7 +192,7 @@ typedef struct Causes
 
 /* `columns`: one of these must be set, if the change is an UPDATE. */
 static void
-add_causes(Causes *causes, Change change, const Bitmapset *columns)
+add_causes(Causes *causes, KlusterTableChange change, const Bitmapset *columns)
 {
 	ListCell *cell;
 
@@ -259,7 +201,7 @@ add_causes(Causes *causes, Change change, const Bitmapset *columns)
 		{
 			const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(lfirst_oid(cell));
 			Walk walk = {.command = updates ? CMD_UPDATE : CMD_DELETE};
-			Change caused = caused_by(key, walk.command);
+			KlusterTableChange caused = kluster_caused_by(key, walk.command);
 
 			if (key->relid != change.relid || caused.command != change.command ||
 				(change.command == CMD_UPDATE && !bms_overlap(columns, set_of(key->columns, key->count))) ||
@@ -269,7 +211,7 @@ add_causes(Causes *causes, Change change, const Bitmapset *columns)
 			causes->followed[updates] = lappend_oid(causes->followed[updates], key->constraint);
 			if (!copies_stand_in(&walk, key))
 				causes->tables = list_append_unique_oid(causes->tables, key->referenced);
-			add_causes(causes, (Change){key->referenced, walk.command},
+			add_causes(causes, (KlusterTableChange){key->referenced, walk.command},
 					   set_of(key->referenced_columns, key->count));
 		}
 }
@@ -279,14 +221,14 @@ kluster_acting_on(Oid relid, const Bitmapset *columns)
 {
 	Causes causes = {NIL};
 
-	add_causes(&causes, (Change){relid, CMD_UPDATE}, columns);
+	add_causes(&causes, (KlusterTableChange){relid, CMD_UPDATE}, columns);
 	return list_delete_oid(causes.tables, relid);
 }
 
 void
 kluster_depend_on_actions(PlannerInfo *root, Oid relid, CmdType command)
 {
-	root->glob->relationOids = list_concat(root->glob->relationOids, reach_of(relid, command)->tables);
+	root->glob->relationOids = list_concat(root->glob->relationOids, reach_of(relid, command)->seen);
 }
 
 List *

@@ -3,7 +3,7 @@
  *
  * A shard fires no triggers for the rows that its CASCADE or SET NULL changes, computes none of their index columns, and stops
  * after 15 levels. An action is watched if it can lead to a table with triggers or rules for such a change, can set a source of an
- * index column, or can go deeper. The change that causes it is
+ * index column, can go deeper, or if its order could be observed (action_order.h). The change that causes it is
  * sent without MySQL's checks, and all foreign keys of its table are enforced like compute keys (compute_key.h). The same
  * holds for the changes of the actions that follow, because the shard would stumble over rows whose action is still to come.
  *

@@ -69,3 +69,69 @@ create function f() returns trigger language plpgsql as $$ begin assert old.id =
 set work_mem = '64kB'
 do $$ begin execute 'explain analyze delete from t where id <= 300'; end $$
 select currval('s'), count(*) from t
+
+-- case: update-cascade-diamond-with-shared-column
+create table tenant (id int primary key); create table project (tenant int references tenant on update cascade, id int, primary key (tenant, id)); create table item (id int primary key, tenant int references tenant on update cascade, project int, foreign key (tenant, project) references project on update cascade)
+insert into tenant values (1); insert into project values (1, 1); insert into item values (1, 1, 1)
+update tenant set id = 2
+select * from item
+
+-- case: trigger-named-before-foreign-key-sees-children
+create table p (id int primary key); create table c (id int primary key, p int references p on delete cascade); create table archive (id int); insert into p values (1); insert into c values (1, 1), (2, 1)
+create function f() returns trigger language plpgsql as $$ begin insert into archive select id from c where p = old.id; return null; end $$; create trigger "ArchiveChildren" after delete on p for each row execute function f()
+delete from p
+select * from archive order by id
+
+-- case: shard-checks-before-older-compute-cascade
+create table person (id bigint primary key); create table doc (id int primary key, owner int references person on delete cascade, author bigint references person); insert into person values (1); insert into doc values (1, 1, 1)
+delete from person where id = 1
+select * from doc
+
+-- case: shard-check-within-compute-cascade
+create table tenant (id int primary key); create table project (id int primary key, tenant int references tenant on delete cascade); create table task (id int primary key, tenant int references tenant on delete cascade, project int references project)
+K: alter table tenant set (distribute_by = id, partitions = 2)
+insert into tenant values (1); insert into project values (1, 1); insert into task values (1, 1, 1)
+delete from tenant where id = 1
+select count(*) from task
+
+-- case: action-of-shard-skips-checks-of-row
+create table person (id int primary key); create table task (id int primary key, owner int references person on delete set null, hours int); insert into person values (1), (2); insert into task values (1, 1, -1), (2, 2, 5)
+alter table task add constraint positive check (hours > 0) not valid
+delete from person where id = 1
+delete from task where id = 1
+create function is_complete(task) returns bool language plpgsql immutable as $$ begin return $1.owner is not null; end $$; alter table task add check (is_complete(task))
+delete from person where id = 2
+select * from task
+
+-- case: cascade-into-table-that-refers-to-itself
+create table post (id int primary key); create table reply (id int primary key, post int references post on delete cascade, answers int references reply); insert into post values (1); insert into reply values (1, 1, null), (2, 1, 1), (3, 1, 2)
+delete from post where id = 1
+select * from reply
+
+-- case: restrict-within-table-that-is-emptied
+create table category (id int primary key, parent int references category on delete restrict on update restrict); insert into category values (1, null), (2, 1), (3, 2)
+delete from category where id = 1
+delete from category
+select * from category
+
+-- case: refused-truncate-loses-snapshot
+create role clerk; grant clerk to current_user; create table t (id int primary key); create table u (id int primary key); grant select on t, u to clerk
+set role clerk
+begin isolation level repeatable read; select * from u
+B: insert into t values (1)
+savepoint s; truncate u
+rollback to s
+select * from t
+commit; reset role
+
+-- case: truncate-keeps-snapshot
+create table t (id int primary key); create table u (id int primary key); insert into u values (1), (2)
+begin isolation level repeatable read; select * from t
+B: insert into t values (1); insert into u values (3)
+truncate u; alter table u disable trigger user; insert into u select * from t; select * from u; alter table u enable row level security, owner to current_user; select * from t
+insert into u values (4); commit
+begin isolation level repeatable read; select 1
+B: delete from u
+truncate u; select * from u; commit
+K: set kluster.small_table_rows = 0
+begin isolation level serializable; select * from t; truncate t; insert into t values (9); select * from t; commit

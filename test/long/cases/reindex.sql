@@ -57,3 +57,43 @@ create function usual_form(text) returns text language plpgsql immutable as $$ d
 create table tag (id int primary key, name text); create index on tag (usual_form(name))
 insert into tag values (1, 'colour'), (2, 'size'), (3, 'color')
 B: select * from tag where usual_form(name) = 'color'
+
+-- case: reindex-of-materialized-view-on-other-node
+create function canon(text) returns text language plpgsql immutable as $$ begin return lower($1); end $$
+create materialized view m as select g id, 'U.' || g as name from generate_series(1, 200) g; create index on m (canon(name))
+B: select count(*) from m
+create or replace function canon(text) returns text language plpgsql immutable as $$ begin return replace(lower($1), '.', ''); end $$
+reindex table m
+B: set enable_seqscan = off
+B: select id from m where canon(name) = 'u7'
+
+-- case: reindex-of-distributed-table-in-migration
+create function canon(text) returns text language plpgsql immutable as $$ begin return lower($1); end $$
+create table t (id int primary key, name text); create index on t (canon(name)); insert into t select g, 'U.' || g from generate_series(1, 50) g
+K: alter table t set (distribute_by = id, partitions = 2)
+begin; create or replace function canon(text) returns text language plpgsql immutable as $$ begin return replace(lower($1), '.', ''); end $$; reindex table t
+commit
+B: select id from t where canon(name) = 'u7'
+
+-- case: all-ways-to-rebuild-index-of-view
+create schema app; create function app.f(int) returns int language plpgsql immutable as 'begin return $1; end'; create materialized view app.m as select generate_series(1, 9) id; create index i on app.m (app.f(id))
+B: set enable_seqscan = off
+create or replace function app.f(int) returns int language plpgsql immutable as 'begin return $1 + 1; end'
+reindex index concurrently app.i
+B: select * from app.m where app.f(id) = 7
+create or replace function app.f(int) returns int language plpgsql immutable as 'begin return $1 + 2; end'
+reindex schema app
+B: select * from app.m where app.f(id) = 7
+create or replace function app.f(int) returns int language plpgsql immutable as 'begin return $1 + 3; end'
+vacuum full app.m
+B: select * from app.m where app.f(id) = 7
+
+-- case: unusable-index-computes-updated-and-existing-rows
+create table t (id int primary key, x text); insert into t values (1, '1'), (2, 'north')
+create index on t using gist (point(x::float8, 0))
+create index concurrently on t using gist (point(x::float8, 0)) where id <> 2
+update t set x = 'south' where id = 1
+update t set x = 'south' where id = 2
+insert into t values (1, 'west'), (3, '3') on conflict do nothing
+insert into t values (1, '5') on conflict (id) do update set x = 'east'
+select * from t

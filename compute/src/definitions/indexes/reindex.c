@@ -23,6 +23,7 @@
 #include "commands/defrem.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
+#include "parser/parse_node.h"
 #include "storage/lmgr.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
@@ -49,20 +50,6 @@
 #include "index/index_column.h"
 #include "table/table_shape.h"
 #include "topology/closure.h"
-
-Oid
-kluster_reindexed_table(const Node *statement)
-{
-	const ReindexStmt *reindex = (const ReindexStmt *) statement;
-	Oid relid;
-
-	if (!IsA(statement, ReindexStmt) || reindex->relation == NULL)
-		return InvalidOid;
-	relid = RangeVarGetRelid(reindex->relation, NoLock, true);
-	if (OidIsValid(relid) && reindex->kind == REINDEX_OBJECT_INDEX)
-		relid = IndexGetRelation(relid, true);
-	return OidIsValid(relid) && kluster_has_own_indexes(relid) ? relid : InvalidOid;
-}
 
 /* The managed tables with the rows. The caller has locked `relid`. */
 static List *
@@ -117,7 +104,8 @@ has_replaceable_parts(Oid index)
 	HeapTuple tuple;
 	bool found = false;
 
-	if (!kluster_has_index_columns(index) && !is_exclusion(index))
+	if (!kluster_has_index_columns(index) && !is_exclusion(index) &&
+		get_rel_relkind(IndexGetRelation(index, false)) != RELKIND_MATVIEW)
 		return false;
 	ScanKeyInit(&keys[0], Anum_pg_depend_classid, BTEqualStrategyNumber, F_OIDEQ,
 				ObjectIdGetDatum(RelationRelationId));
@@ -130,6 +118,57 @@ has_replaceable_parts(Oid index)
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
 	return found;
+}
+
+static bool
+has_index(Oid relid, bool (*is_wanted)(Oid index))
+{
+	Relation table = try_table_open(relid, AccessShareLock);
+	bool found = false;
+	ListCell *cell;
+
+	if (table == NULL)
+		return false;
+	foreach(cell, RelationGetIndexList(table))
+		found = found || is_wanted(lfirst_oid(cell));
+	table_close(table, AccessShareLock);
+	return found;
+}
+
+static bool
+is_view(Oid relid)
+{
+	return get_rel_relkind(relid) == RELKIND_MATVIEW;
+}
+
+static Oid
+named_table(const ReindexStmt *statement)
+{
+	Oid relid =
+		statement->relation == NULL ? InvalidOid : RangeVarGetRelid(statement->relation, NoLock, true);
+
+	return OidIsValid(relid) && statement->kind == REINDEX_OBJECT_INDEX ? IndexGetRelation(relid, true)
+																		: relid;
+}
+
+static bool
+is_own_view(Oid relid)
+{
+	return is_view(relid) && object_ownercheck(RelationRelationId, relid, GetUserId());
+}
+
+Oid
+kluster_reindexed_table(const Node *statement)
+{
+	Oid relid = IsA(statement, ReindexStmt) ? named_table((const ReindexStmt *) statement) : InvalidOid;
+
+	if (!OidIsValid(relid) || kluster_has_own_indexes(relid))
+		return relid;
+	/* CONCURRENTLY needs several transactions, and an entry of the log has one. */
+	return is_own_view(relid) && !kluster_reindexes_concurrently(statement) &&
+				   has_index(relid, has_replaceable_parts)
+			   ? relid
+			   : InvalidOid;
 }
 
 static bool
@@ -196,7 +235,7 @@ kluster_renews_indexes(Oid relid, const ReindexStmt *statement)
 				 (kluster_is_managed(lfirst_oid(cell)) && has_to_renew(lfirst_oid(cell), (Node *) statement));
 		UnlockRelationOid(lfirst_oid(cell), AccessShareLock);
 	}
-	return renews && kluster_may_add_columns();
+	return is_view(relid) || (renews && kluster_may_add_columns());
 }
 
 /* Also the earlier and outdated indexes that the statement does not name: the rows are written anyway. */
@@ -232,6 +271,11 @@ kluster_renew_indexes(Oid relid, Node *statement)
 	List *known = NIL;
 	ListCell *cell;
 
+	if (is_view(relid))
+	{
+		ExecReindex(make_parsestate(NULL), castNode(ReindexStmt, statement), false);
+		return;
+	}
 	if (kluster_is_online())
 		kluster_forget_decisions();
 	LockRelationOid(relid, AccessExclusiveLock);
@@ -272,21 +316,6 @@ kluster_repair_indexes(Oid relid)
 		}
 }
 
-static bool
-has_index(Oid relid, bool (*is_wanted)(Oid index))
-{
-	Relation table = try_table_open(relid, AccessShareLock);
-	bool found = false;
-	ListCell *cell;
-
-	if (table == NULL)
-		return false;
-	foreach(cell, RelationGetIndexList(table))
-		found = found || is_wanted(lfirst_oid(cell));
-	table_close(table, AccessShareLock);
-	return found;
-}
-
 /* By a statement of its own, which goes into the log. Returns false if the table needs none. */
 static bool
 renew_replaceable(Oid relid)
@@ -316,6 +345,27 @@ renew_replaceable(Oid relid)
 	return true;
 }
 
+/* Sharded tables and materialized views. `schema`: InvalidOid for all. */
+static List *
+all_tables(Oid schema)
+{
+	List *tables = OidIsValid(schema) ? kluster_sharded_tables_of(schema) : kluster_foreign_tables();
+	Relation catalog = table_open(RelationRelationId, AccessShareLock);
+	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
+	HeapTuple tuple;
+
+	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
+	{
+		Form_pg_class form = (Form_pg_class) GETSTRUCT(tuple);
+
+		if (form->relkind == RELKIND_MATVIEW && (!OidIsValid(schema) || form->relnamespace == schema))
+			tables = lappend_oid(tables, form->oid);
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return tables;
+}
+
 /* A repair holds one lock at a time, because there may be more tables than locks. */
 void
 kluster_repair_many_indexes(const ReindexStmt *statement, bool outermost)
@@ -328,13 +378,17 @@ kluster_repair_many_indexes(const ReindexStmt *statement, bool outermost)
 		return;
 	if (statement->kind == REINDEX_OBJECT_SCHEMA &&
 		object_ownercheck(NamespaceRelationId, get_namespace_oid(statement->name, false), GetUserId()))
-		tables = kluster_sharded_tables_of(get_namespace_oid(statement->name, false));
+		tables = all_tables(get_namespace_oid(statement->name, false));
 	if (statement->kind == REINDEX_OBJECT_DATABASE &&
 		has_privs_of_role(GetUserId(), ROLE_PG_DATABASE_OWNER) &&
 		(statement->name == NULL || get_database_oid(statement->name, true) == MyDatabaseId))
-		tables = kluster_foreign_tables();
+		tables = all_tables(InvalidOid);
+	if (is_own_view(named_table(statement)))
+		tables = list_make1_oid(named_table(statement));
 	foreach(cell, tables)
 	{
+		if (is_view(lfirst_oid(cell)))
+			(void) renew_replaceable(lfirst_oid(cell));
 		if (!kluster_is_managed(lfirst_oid(cell)) ||
 			(!kluster_reindexes_concurrently((const Node *) statement) &&
 			 renew_replaceable(lfirst_oid(cell))))
@@ -349,6 +403,8 @@ named_tables(const RangeVar *name)
 {
 	Oid relid = RangeVarGetRelid(name, NoLock, true);
 
+	if (is_view(relid))
+		return list_make1_oid(relid);
 	return OidIsValid(relid) ? tables_of(relid, NoLock) : NIL;
 }
 
@@ -364,7 +420,7 @@ vacuumed_fully(const VacuumStmt *vacuum)
 			is_full = defGetBoolean(lfirst(cell));
 	foreach(cell, is_full ? vacuum->rels : NIL)
 		tables = list_concat(tables, named_tables(lfirst_node(VacuumRelation, cell)->relation));
-	return is_full && vacuum->rels == NIL ? kluster_foreign_tables() : tables;
+	return is_full && vacuum->rels == NIL ? all_tables(InvalidOid) : tables;
 }
 
 void
@@ -373,13 +429,13 @@ kluster_rebuild_with_rows(const Node *statement)
 	const ClusterStmt *cluster = IsA(statement, ClusterStmt) ? (const ClusterStmt *) statement : NULL;
 	bool only_marked = cluster != NULL && cluster->relation == NULL;
 	List *tables = cluster == NULL ? vacuumed_fully((const VacuumStmt *) statement)
-				   : only_marked   ? kluster_foreign_tables()
+				   : only_marked   ? all_tables(InvalidOid)
 								   : named_tables(cluster->relation);
 	bool may_do_all = cluster == NULL && has_privs_of_role(GetUserId(), ROLE_PG_DATABASE_OWNER);
 	ListCell *cell;
 
 	foreach(cell, kluster_replaying() ? NIL : tables)
-		if (kluster_is_managed(lfirst_oid(cell)) &&
+		if ((kluster_is_managed(lfirst_oid(cell)) || is_view(lfirst_oid(cell))) &&
 			(may_do_all || object_ownercheck(RelationRelationId, lfirst_oid(cell), GetUserId())) &&
 			(!only_marked || has_index(lfirst_oid(cell), get_index_isclustered)))
 			(void) renew_replaceable(lfirst_oid(cell));

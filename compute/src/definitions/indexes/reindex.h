@@ -3,6 +3,8 @@
  *
  * Earlier and outdated indexes, and those with functions that users can replace, are renewed. This is DDL and gives them new columns.
  * In a table without such indexes, the columns are compared with their rows and repaired (index_check.h). MySQL's own indexes need no maintenance.
+ *
+ * Each compute node has its own indexes of a materialized view. With such functions the statement is logged, so that all rebuild them.
  */
 #ifndef KLUSTER_REINDEX_H
 #define KLUSTER_REINDEX_H
@@ -12,7 +14,7 @@
 #include "nodes/parsenodes.h"
 #include "utils/relcache.h"
 
-/* The sharded or partitioned table that the statement names, itself or by an index; InvalidOid for all other statements. */
+/* The sharded or partitioned table, or such a view, that the statement names, itself or by an index; InvalidOid for all other statements. */
 extern Oid kluster_reindexed_table(const Node *statement);
 
 /* Would REINDEX give the index, or its columns, another shape? */
@@ -27,7 +29,7 @@ extern void kluster_renew_indexes(Oid relid, Node *statement);
 /* Executes any other one. */
 extern void kluster_repair_indexes(Oid relid);
 
-/* For REINDEX SCHEMA and DATABASE. Does nothing for other statements. */
+/* For REINDEX SCHEMA and DATABASE, and CONCURRENTLY of a view. Does nothing for other statements. */
 extern void kluster_repair_many_indexes(const ReindexStmt *statement, bool outermost);
 
 /* For VACUUM and CLUSTER. Where PostgreSQL rebuilds indexes, renews those whose functions may have been replaced. */

@@ -10,14 +10,18 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/relation_facts.h"
 #include "cluster/locks/table_locks.h"
 #include "constraints/conflict_check.h"
+#include "constraints/index_guard.h"
 #include "constraints/violation.h"
 #include "definitions/keys/ddl_exclusion.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/keys/ddl_unique.h"
+#include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_rows.h"
 #include "definitions/tables/ddl_track.h"
+#include "definitions/tables/owner_query.h"
 #include "index/index_column.h"
 #include "table/keys/key_form.h"
 
@@ -91,6 +95,18 @@ check_index(Oid oid)
 	index_close(index, AccessShareLock);
 }
 
+/* An index without columns must still fail for a row for which its expressions fail. Writers go on meanwhile. */
+static void
+compute_entries(Oid oid)
+{
+	Expr *condition = kluster_guard_condition(oid);
+	Oid relid = condition == NULL ? InvalidOid : kluster_table_of_index(oid);
+
+	if (condition != NULL && !kluster_is_new_and_empty(kluster_read_place(relid)))
+		(void) kluster_read_as_owner(relid, psprintf("SELECT 1 FROM ONLY %s", kluster_quoted_name(relid)),
+									 condition, NULL);
+}
+
 void
 kluster_note_unique_index(Oid oid)
 {
@@ -99,6 +115,8 @@ kluster_note_unique_index(Oid oid)
 	bool is_noted = is_unchecked(index);
 
 	index_close(index, AccessShareLock);
+	if (!is_noted && kluster_shape_at_shards(relid) != NULL)
+		kluster_check_when_settled(compute_entries, oid);
 	if (!is_noted)
 		return;
 	/* The actions of a shard could make duplicates. */

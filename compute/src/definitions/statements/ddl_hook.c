@@ -49,6 +49,7 @@
 #include "definitions/tables/ddl_track.h"
 #include "definitions/views/view_rows.h"
 #include "definitions/write_gate/write_gate.h"
+#include "table/part.h"
 
 /* An object that a statement changes looks like one of its transaction afterwards. So many earlier entries look for it before. */
 #define RECENT_ENTRIES 32
@@ -246,7 +247,8 @@ reindex(const KlusterCall *call, Oid relid)
 
 	if (kluster_reindexes_concurrently((Node *) statement) && !kluster_replaying())
 		PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "REINDEX CONCURRENTLY");
-	if (get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE && !kluster_replaying())
+	if (get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE && !kluster_is_distributed(relid) &&
+		!kluster_replaying())
 		PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL,
 								  statement->kind == REINDEX_OBJECT_INDEX ? "REINDEX INDEX"
 																		  : "REINDEX TABLE");

@@ -63,14 +63,34 @@ drop_changes_tables(const DropStmt *drop)
 }
 
 static bool
-truncates_tables(const TruncateStmt *truncate)
+changes_only_catalogs(const AlterTableStmt *statement)
 {
 	const ListCell *cell;
 
-	foreach(cell, truncate->relations)
-		if (is_permanent(lfirst(cell)))
-			return true;
-	return false;
+	foreach(cell, statement->cmds)
+		switch (lfirst_node(AlterTableCmd, cell)->subtype)
+		{
+			case AT_EnableTrig:
+			case AT_EnableAlwaysTrig:
+			case AT_EnableReplicaTrig:
+			case AT_DisableTrig:
+			case AT_EnableTrigAll:
+			case AT_DisableTrigAll:
+			case AT_EnableTrigUser:
+			case AT_DisableTrigUser:
+			case AT_EnableRule:
+			case AT_DisableRule:
+			case AT_EnableRowSecurity:
+			case AT_DisableRowSecurity:
+			case AT_ForceRowSecurity:
+			case AT_NoForceRowSecurity:
+			case AT_ChangeOwner:
+			case AT_SetStatistics:
+				break;
+			default:
+				return false;
+		}
+	return true;
 }
 
 static bool
@@ -87,7 +107,8 @@ changes_tables(const Node *statement)
 			return ((const CreateTableAsStmt *) statement)->objtype == OBJECT_TABLE &&
 				   will_be_permanent(((const CreateTableAsStmt *) statement)->into->rel);
 		case T_AlterTableStmt:
-			return is_permanent(((const AlterTableStmt *) statement)->relation);
+			return is_permanent(((const AlterTableStmt *) statement)->relation) &&
+				   !changes_only_catalogs((const AlterTableStmt *) statement);
 		case T_IndexStmt:
 			return is_permanent(((const IndexStmt *) statement)->relation);
 		case T_RenameStmt:
@@ -101,8 +122,6 @@ changes_tables(const Node *statement)
 			return ((const AlterEnumStmt *) statement)->oldVal != NULL;
 		case T_DropStmt:
 			return drop_changes_tables((const DropStmt *) statement);
-		case T_TruncateStmt:
-			return truncates_tables((const TruncateStmt *) statement);
 		case T_AlterDomainStmt:
 		case T_DropOwnedStmt:
 			return true;

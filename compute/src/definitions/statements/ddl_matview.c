@@ -8,11 +8,13 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "miscadmin.h"
+#include "nodes/makefuncs.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/resowner.h"
 
 #include "base/caught.h"
+#include "definitions/indexes/reindex.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_failure.h"
 #include "definitions/statements/ddl_matview.h"
@@ -162,18 +164,22 @@ refill(RefreshMatViewStmt *statement, KlusterExecute execute)
 }
 
 static void
-create_index(IndexStmt *statement, KlusterExecute execute)
+build_index(Node *statement, RangeVar *view, KlusterExecute execute)
 {
-	RangeVar *view = copyObject(statement->relation);
-
-	/* An entry is applied in one transaction. */
-	statement->concurrent = false;
-	if (succeeds((Node *) statement, view, execute))
+	if (succeeds(statement, view, execute))
 		return;
 	empty(view, execute);
-	execute((Node *) statement);
+	execute(statement);
 	CommandCounterIncrement();
 	(void) fills(refresh(view, true), execute);
+}
+
+static void
+create_index(IndexStmt *statement, KlusterExecute execute)
+{
+	/* An entry is applied in one transaction. */
+	statement->concurrent = false;
+	build_index((Node *) statement, copyObject(statement->relation), execute);
 }
 
 void
@@ -225,6 +231,8 @@ kluster_index_at_once(Node *statement, bool is_top_level)
 bool
 kluster_apply_to_materialized_view(Node *statement, KlusterExecute execute)
 {
+	Oid reindexed = kluster_reindexed_table(statement);
+
 	if (IsA(statement, CreateTableAsStmt) &&
 		castNode(CreateTableAsStmt, statement)->objtype == OBJECT_MATVIEW)
 		create(castNode(CreateTableAsStmt, statement), execute);
@@ -234,6 +242,11 @@ kluster_apply_to_materialized_view(Node *statement, KlusterExecute execute)
 			 get_rel_relkind(RangeVarGetRelid(castNode(IndexStmt, statement)->relation, NoLock, true)) ==
 				 RELKIND_MATVIEW)
 		create_index(castNode(IndexStmt, statement), execute);
+	else if (get_rel_relkind(reindexed) == RELKIND_MATVIEW)
+		build_index(statement,
+					makeRangeVar(get_namespace_name(get_rel_namespace(reindexed)), get_rel_name(reindexed),
+								 -1),
+					execute);
 	else
 		return false;
 	return true;

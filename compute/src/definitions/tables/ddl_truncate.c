@@ -16,6 +16,7 @@
 #include "definitions/tables/ddl_truncate.h"
 #include "read/statistics/tally.h"
 #include "remote/connection.h"
+#include "remote/transactions/isolation.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "table/mirrors.h"
@@ -169,6 +170,7 @@ kluster_truncate(List *relations, DropBehavior behavior, bool restart_sequences)
 	{
 		const KlusterTableShape *place = lfirst(cell);
 
+		kluster_switch_to_locks();
 		if (!can_replace(place))
 			continue;
 		replace(place->relid);
