@@ -153,7 +153,7 @@ async function start(
     cleanups.push(() => started.stop());
     return started;
   };
-  const metadata = await owned(startMetadataServer({ isMigrated: true }));
+  const metadata = await owned(startMetadataServer({ isMigrated: true, hasLogs: compute.hasLogs }));
   const shards = [
     await owned(startMetadataServer({ hasLogs: compute.hasLogs })),
     await owned(startMetadataServer({ hasLogs: compute.hasLogs })),
@@ -168,7 +168,7 @@ async function start(
 
 /**
  * The directory must be accessible for engines; PostgreSQL uses `port` on 127.0.0.1. The caller must stop
- * everything. `hasLogs`: the shards write binary logs.
+ * everything. `hasLogs`: the MySQL servers write binary logs.
  */
 export async function startComputeEngines(
   directory: string,

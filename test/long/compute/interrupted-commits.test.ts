@@ -15,8 +15,8 @@ let other: SecondComputeNode;
 let admin: Client;
 
 beforeAll(async () => {
-  node = await startComputeNode(15_961, [], { hasLogs: true });
-  other = await startSecondComputeNode(node, 2, 15_962);
+  node = await startComputeNode(15_987, [], { hasLogs: true });
+  other = await startSecondComputeNode(node, 2, 15_988);
   admin = await node.session();
   for (const shard of [1, 2])
     await admin.query(`CREATE TABLE on_${shard} (id int PRIMARY KEY) WITH (shard = ${shard})`);
