@@ -48,10 +48,14 @@ const found = (server: number | 'metadata', query: string) =>
 async function whileLocked(statements: string[], work: () => Promise<unknown>) {
   const [shard] = node.shards;
   if (shard === undefined) throw new Error('no shard');
-  await withMysql({ ...shard, ...node.topology.account }, AbortSignal.timeout(60_000), async (session) => {
-    for (const statement of statements) await session.query(statement);
-    await work();
-  });
+  await withMysql(
+    { hostaddr: shard.hostaddr, port: shard.port, ...node.topology.account },
+    AbortSignal.timeout(60_000),
+    async (session) => {
+      for (const statement of statements) await session.query(statement);
+      await work();
+    },
+  );
 }
 
 const committer = "SELECT ID FROM information_schema.PROCESSLIST WHERE INFO LIKE 'XA COMMIT%'";
