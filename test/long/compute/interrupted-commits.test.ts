@@ -65,7 +65,7 @@ const appender = `SELECT PROCESSLIST_ID FROM performance_schema.data_locks
 test('a cancel during a commit on one shard does not report a failure', async () => {
   const session = await node.session();
   await session.query('BEGIN; INSERT INTO on_1 VALUES (1)');
-  let committed;
+  let committed: Promise<unknown> | undefined;
   await whileLocked(['FLUSH TABLES WITH READ LOCK'], async () => {
     committed = outcome(session, 'COMMIT');
     await found(1, committer);
@@ -110,26 +110,26 @@ test('rows are not committed without the DDL of their transaction', async () => 
   expect(await misplacedTables(node, admin)).toEqual([]);
 });
 
-test('DDL whose commit is under way in a lost session is not undone', async () => {
-  const session = await node.session();
-  await session.query('BEGIN; CREATE TABLE slow (id int PRIMARY KEY)');
-  const delay = async (microseconds: number) => {
-    await rowsAt(node, 'metadata', `SET GLOBAL binlog_group_commit_sync_delay = ${microseconds}`);
-  };
-  await delay(1_000_000);
-  onTestFinished(() => delay(0));
-  const committed = outcome(session, 'COMMIT');
-  await rowsAt(
-    node,
-    'metadata',
-    `KILL ${await found('metadata', `${appender} AND PROCESSLIST_INFO = 'COMMIT'`)}`,
-  );
-  await cancel('COMMIT');
-  expect(['08007', 'done']).toContain(await committed);
-  await delay(0);
-  for (const reader of [admin, await other.session()])
-    await expect.poll(() => outcome(reader, 'TABLE slow'), { timeout: 30_000 }).toBe('done');
-});
+test.for(['kept', 'killed'])(
+  'DDL is not undone if its commit is cancelled and its connection %s',
+  async (fate) => {
+    const session = await node.session();
+    await session.query(`BEGIN; CREATE TABLE ${fate} (id int PRIMARY KEY)`);
+    const delay = async (microseconds: number) => {
+      await rowsAt(node, 'metadata', `SET GLOBAL binlog_group_commit_sync_delay = ${microseconds}`);
+    };
+    await delay(1_000_000);
+    onTestFinished(() => delay(0));
+    const committed = outcome(session, 'COMMIT');
+    const connection = await found('metadata', `${appender} AND PROCESSLIST_INFO = 'COMMIT'`);
+    if (fate === 'killed') await rowsAt(node, 'metadata', `KILL ${connection}`);
+    await cancel('COMMIT');
+    expect(fate === 'kept' ? ['done'] : ['08007', 'done']).toContain(await committed);
+    await delay(0);
+    for (const reader of [admin, await other.session()])
+      await expect.poll(() => outcome(reader, `TABLE ${fate}`), { timeout: 30_000 }).toBe('done');
+  },
+);
 
 test('a drop that is repeated later does not hit a new table of that name', async () => {
   const [dropper, creator] = [await node.session(), await other.session()];

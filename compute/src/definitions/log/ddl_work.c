@@ -34,6 +34,7 @@
 #include "base/fault.h"
 #include "base/quote.h"
 #include "remote/connections/wire.h"
+#include "remote/transactions/two_phase.h"
 #include "table/shape_text.h"
 #include "topology/closure.h"
 #include "topology/topology.h"
@@ -570,7 +571,7 @@ commit_log(TimestampTz until)
 	KlusterConnection *connection = kluster_metadata_connection();
 
 	/* A new session does not contain the uncommitted entries. */
-	if (kluster_right_is_lost() || !kluster_try_execute(connection, "COMMIT", until))
+	if (kluster_right_is_lost() || !kluster_try_commit(connection, "COMMIT", until))
 		return false;
 	work.open = false;
 	kluster_fault("ddl_after_log");

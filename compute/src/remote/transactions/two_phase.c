@@ -115,17 +115,17 @@ release_reader(KlusterConnection *connection)
 	kluster_forget_transaction(connection);
 }
 
-/* A cancel cannot stop a commit that is sent. It only limits the wait for the answer, and then applies to what follows. */
-static bool
-receive_commit(KlusterConnection *connection)
+bool
+kluster_try_commit(KlusterConnection *connection, const char *sql, TimestampTz until)
 {
 	uint32 held = InterruptHoldoffCount;
 	MemoryContext caller = CurrentMemoryContext;
 	volatile bool is_committed = false;
 
+	kluster_send(connection, sql, until);
 	PG_TRY();
 	{
-		is_committed = kluster_receive(connection, 0);
+		is_committed = kluster_receive(connection, until);
 	}
 	PG_CATCH();
 	{
@@ -154,8 +154,7 @@ commit_in_one_phase(KlusterConnection *connection)
 	kluster_fault("before_commit");
 	CHECK_FOR_INTERRUPTS();
 	connection->prepared = KLUSTER_ENDING;
-	kluster_send(connection, sql, 0);
-	if (receive_commit(connection))
+	if (kluster_try_commit(connection, sql, 0))
 	{
 		kluster_fault("after_commit");
 		kluster_forget_transaction(connection);

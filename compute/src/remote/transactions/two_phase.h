@@ -4,6 +4,7 @@
 #ifndef KLUSTER_TWO_PHASE_H
 #define KLUSTER_TWO_PHASE_H
 
+#include "remote/connection.h"
 #include "remote/transactions/commit_log.h"
 
 /*
@@ -14,5 +15,8 @@ extern void kluster_commit_shards(const KlusterLogTransaction *ddl);
 
 /* Rolls back. Never fails. */
 extern void kluster_roll_back_shards(void);
+
+/* Like kluster_try_execute(). A cancel cannot stop a commit: it only limits the wait for the answer, and applies to what follows. */
+extern bool kluster_try_commit(KlusterConnection *connection, const char *sql, TimestampTz until);
 
 #endif
