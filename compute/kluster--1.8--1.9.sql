@@ -16,11 +16,8 @@ COMMENT ON FUNCTION kluster.is_listed(oid, oid, integer, text) IS 'Keeps generat
 
 CREATE FUNCTION kluster.dumped_bounds(relation oid, bounds text) RETURNS text
 	AS 'MODULE_PATHNAME', 'kluster_dumped_bounds' LANGUAGE C STRICT STABLE;
-CREATE FUNCTION kluster.dumped_parameters(relation oid, parameters text[]) RETURNS text[]
-	AS 'MODULE_PATHNAME', 'kluster_dumped_parameters' LANGUAGE C STRICT STABLE;
-GRANT EXECUTE ON FUNCTION kluster.dumped_bounds(oid, text), kluster.dumped_parameters(oid, text[]) TO PUBLIC;
+GRANT EXECUTE ON FUNCTION kluster.dumped_bounds(oid, text) TO PUBLIC;
 COMMENT ON FUNCTION kluster.dumped_bounds(oid, text) IS 'What pg_dump reads as the bounds of a partition: a comment marks a generated one.';
-COMMENT ON FUNCTION kluster.dumped_parameters(oid, text[]) IS 'What pg_dump reads as pg_class.reloptions: those that can be restored.';
 
 CREATE FUNCTION kluster.shown_address(classid oid, objid oid, objsubid integer,
 	OUT type text, OUT object_names text[], OUT object_args text[])

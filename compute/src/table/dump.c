@@ -198,27 +198,55 @@ without_element(Node *texts, const char *text)
 								 C_COLLATION_OID, COERCE_EXPLICIT_CALL);
 }
 
-PG_FUNCTION_INFO_V1(kluster_dumped_parameters);
+static void
+add_choice(CaseExpr *choice, Oid test, Var *column, Const *value, Const *result)
+{
+	CaseWhen *when = makeNode(CaseWhen);
+
+	when->expr = (Expr *) makeFuncExpr(test, BOOLOID, list_make2(copyObject(column), copyObject(value)),
+									   InvalidOid, column->varcollid, COERCE_EXPLICIT_CALL);
+	when->result = (Expr *) result;
+	choice->args = lappend(choice->args, when);
+}
+
+static void
+leave_out_for_kind(CaseExpr *choice, Var *parameters, char kind)
+{
+	Var *column = kluster_sibling_oid(parameters, Anum_pg_class_relkind);
+
+	column->vartype = CHAROID;
+	add_choice(choice, F_CHAREQ, column,
+			   makeConst(CHAROID, -1, InvalidOid, 1, CharGetDatum(kind), false, true),
+			   makeNullConst(TEXTARRAYOID, -1, C_COLLATION_OID));
+}
 
 /*
  * Foreign and partitioned tables cannot be created with storage parameters. Only a cluster accepts the shard for new partitions, unless
- * it was deleted.
+ * it was deleted. No function of the extension does this, because dumps are also made before ALTER EXTENSION UPDATE.
  */
-Datum
-kluster_dumped_parameters(PG_FUNCTION_ARGS)
+static Node *
+dumped_parameters(Var *column)
 {
-	Oid relid = PG_GETARG_OID(0);
-	const char *shard;
-	Datum parameter;
+	CaseExpr *choice = makeNode(CaseExpr);
+	ListCell *cell;
 
-	if (get_rel_relkind(relid) != RELKIND_PARTITIONED_TABLE &&
-		!(kluster_dumps_foreign_tables() && kluster_is_sharded(relid)))
-		return PG_GETARG_DATUM(1);
-	shard = kluster_dumps_foreign_tables() ? kluster_partition_shard(relid) : NULL;
-	if (shard == NULL || (strcmp(shard, "all") != 0 && kluster_shard_with_id(shard) == NULL))
-		PG_RETURN_NULL();
-	parameter = CStringGetTextDatum(psprintf(KLUSTER_SHARD_PARAMETER "%s", shard));
-	PG_RETURN_POINTER(construct_array(&parameter, 1, TEXTOID, -1, false, TYPALIGN_INT));
+	choice->casetype = TEXTARRAYOID;
+	choice->casecollid = column->varcollid;
+	choice->defresult = (Expr *) column;
+	foreach(cell, kluster_dumps_foreign_tables() ? kluster_partition_shards() : NIL)
+	{
+		const char *shard = strVal(lfirst(cell));
+		Datum parameter = CStringGetTextDatum(psprintf(KLUSTER_SHARD_PARAMETER "%s", shard));
+		ArrayType *array = construct_array(&parameter, 1, TEXTOID, -1, false, TYPALIGN_INT);
+		Const *alone = makeConst(TEXTARRAYOID, -1, C_COLLATION_OID, -1, PointerGetDatum(array), false, false);
+
+		if (strcmp(shard, "all") == 0 || kluster_shard_with_id(shard) != NULL)
+			add_choice(choice, F_ARRAYCONTAINS, column, alone, alone);
+	}
+	leave_out_for_kind(choice, column, RELKIND_PARTITIONED_TABLE);
+	if (kluster_dumps_foreign_tables())
+		leave_out_for_kind(choice, column, RELKIND_FOREIGN_TABLE);
+	return (Node *) choice;
 }
 
 PG_FUNCTION_INFO_V1(kluster_dumped_bounds);
@@ -244,9 +272,9 @@ as_dumped(Node *node, void *query)
 		column->varattno != (is_text ? Anum_pg_class_relpartbound : Anum_pg_class_reloptions) ||
 		rt_fetch(column->varno, ((Query *) query)->rtable)->relid != RelationRelationId)
 		return expression_tree_mutator(node, as_dumped, query);
-	function = LookupFuncName(list_make2(makeString("kluster"),
-										 makeString(is_text ? "dumped_bounds" : "dumped_parameters")),
-							  -1, NULL, true);
+	if (!is_text)
+		return dumped_parameters(column);
+	function = LookupFuncName(list_make2(makeString("kluster"), makeString("dumped_bounds")), -1, NULL, true);
 	if (!OidIsValid(function))
 		return node;
 	return (Node *) makeFuncExpr(function, exprType(node),

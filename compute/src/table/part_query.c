@@ -6,12 +6,14 @@
 #include "access/sysattr.h"
 #include "access/table.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_inherits.h"
 #include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
 #include "commands/trigger.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
 #include "optimizer/plancat.h"
 #include "parser/parsetree.h"
 #include "rewrite/rowsecurity.h"
@@ -33,41 +35,85 @@ remove_only(RangeTblEntry *entry)
 	return entry->inh;
 }
 
-/* In a comparison with the OID of a distributed table, tableoid is this OID for all its parts. */
-static void
-cover_parts(ListCell *operand, Node *other)
+typedef struct Nesting
 {
-	Node *column = lfirst(operand);
-	Const *table;
+	const Query *query;
+	const struct Nesting *outer;
+} Nesting;
+
+static bool
+depends_on_rows(Node *node, void *unused)
+{
+	if (node == NULL)
+		return false;
+	if (IsA(node, Param))
+		return castNode(Param, node)->paramkind != PARAM_EXTERN;
+	return IsA(node, Var) || IsA(node, SubLink) || expression_tree_walker(node, depends_on_rows, unused);
+}
+
+static List *
+operands_of(Node *comparison)
+{
+	return IsA(comparison, OpExpr) ? castNode(OpExpr, comparison)->args
+								   : castNode(ScalarArrayOpExpr, comparison)->args;
+}
+
+static Expr *
+oid_value(Oid value)
+{
+	return (Expr *) makeConst(OIDOID, -1, InvalidOid, sizeof(Oid), ObjectIdGetDatum(value), false, true);
+}
+
+/*
+ * In a comparison with the OID of a distributed table, tableoid is this OID for all its parts:
+ * CASE WHEN tableoid = <part> AND <the other side has its table> THEN <table> ... ELSE tableoid END
+ */
+static void
+cover_parts(Node *comparison, Oid function, int side, const Nesting *nesting)
+{
+	List *operands = operands_of(comparison);
+	Var *column;
+	Node *other;
 	CaseExpr *choice;
 	ListCell *cell;
 
-	while (IsA(column, RelabelType))
-		column = (Node *) castNode(RelabelType, column)->arg;
-	if (!IsA(column, Var) || castNode(Var, column)->varattno != TableOidAttributeNumber)
+	if (function != F_OIDEQ && function != F_OIDNE)
 		return;
-	while (IsA(other, RelabelType))
-		other = (Node *) castNode(RelabelType, other)->arg;
-	table = (Const *) other;
-	if (!IsA(table, Const) || table->constisnull ||
-		!kluster_is_distributed(DatumGetObjectId(table->constvalue)))
+	column = list_nth(operands, side);
+	other = list_nth(operands, 1 - side);
+	while (IsA(column, RelabelType))
+		column = (Var *) ((RelabelType *) column)->arg;
+	if (!IsA(column, Var) || column->varattno != TableOidAttributeNumber || depends_on_rows(other, NULL) ||
+		contain_volatile_functions(other) || expression_returns_set(other))
+		return;
+	for (Index level = 0; level < column->varlevelsup; level++)
+		nesting = nesting->outer;
+	if (rt_fetch(column->varno, nesting->query->rtable)->rtekind != RTE_RELATION)
 		return;
 	choice = makeNode(CaseExpr);
 	choice->casetype = OIDOID;
-	choice->defresult = lfirst(operand);
-	foreach(cell, kluster_table_parts(DatumGetObjectId(table->constvalue)))
+	choice->defresult = list_nth(operands, side);
+	foreach(cell, find_all_inheritors(rt_fetch(column->varno, nesting->query->rtable)->relid, NoLock, NULL))
 	{
-		CaseWhen *when = makeNode(CaseWhen);
-		Const *part =
-			makeConst(OIDOID, -1, InvalidOid, sizeof(Oid), ObjectIdGetDatum(lfirst_oid(cell)), false, true);
+		Oid table = kluster_table_of_part(lfirst_oid(cell));
+		CaseWhen *when;
+		Expr *of_table;
+		FuncExpr *is_part;
 
-		when->expr = (Expr *) makeFuncExpr(F_OIDEQ, BOOLOID, list_make2(copyObject(column), part), InvalidOid,
-										   InvalidOid, COERCE_EXPLICIT_CALL);
-		when->result =
-			(Expr *) makeConst(OIDOID, -1, InvalidOid, sizeof(Oid), table->constvalue, false, true);
+		if (!OidIsValid(table))
+			continue;
+		of_table = (Expr *) copyObject(comparison);
+		lfirst(list_nth_cell(operands_of((Node *) of_table), side)) = oid_value(table);
+		is_part = makeFuncExpr(F_OIDEQ, BOOLOID, list_make2(copyObject(column), oid_value(lfirst_oid(cell))),
+							   InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL);
+		when = makeNode(CaseWhen);
+		when->expr =
+			make_andclause(list_make2(is_part, function == F_OIDEQ ? of_table : make_notclause(of_table)));
+		when->result = oid_value(table);
 		choice->args = lappend(choice->args, when);
 	}
-	lfirst(operand) = choice;
+	if (choice->args != NIL)
+		lfirst(list_nth_cell(operands, side)) = choice;
 }
 
 /* Not all entries: those for EXCLUDED and for the target of an INSERT must not get children. */
@@ -75,24 +121,21 @@ static bool
 visit(Node *node, void *around)
 {
 	Query *query = (Query *) node;
+	Nesting inner = {query, around};
 
 	if (node == NULL)
 		return false;
-	if (IsA(node, OpExpr) &&
-		(((OpExpr *) node)->opfuncid == F_OIDEQ || ((OpExpr *) node)->opfuncid == F_OIDNE))
-	{
-		List *operands = ((OpExpr *) node)->args;
-
-		cover_parts(list_head(operands), lsecond(operands));
-		cover_parts(list_tail(operands), linitial(operands));
-	}
+	for (int side = 0; IsA(node, OpExpr) && side < 2; side++)
+		cover_parts(node, castNode(OpExpr, node)->opfuncid, side, around);
+	if (IsA(node, ScalarArrayOpExpr))
+		cover_parts(node, castNode(ScalarArrayOpExpr, node)->opfuncid, 0, around);
 	if (IsA(node, RangeTblRef))
-		(void) remove_only(rt_fetch(((RangeTblRef *) node)->rtindex, ((Query *) around)->rtable));
+		(void) remove_only(rt_fetch(((RangeTblRef *) node)->rtindex, ((Nesting *) around)->query->rtable));
 	if (!IsA(node, Query))
 		return expression_tree_walker(node, visit, around);
 	if (query->commandType == CMD_MERGE)
 		(void) remove_only(rt_fetch(query->resultRelation, query->rtable));
-	return query_tree_walker(query, visit, query, 0);
+	return query_tree_walker(query, visit, &inner, 0);
 }
 
 void

@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/reloptions.h"
 #include "access/table.h"
@@ -36,15 +37,41 @@ parameters_in(HeapTuple row)
 	return is_null ? (Datum) 0 : parameters;
 }
 
-char *
-kluster_partition_shard(Oid relid)
+static char *
+shard_in(HeapTuple row)
 {
 	ListCell *cell;
 
-	foreach(cell, untransformRelOptions(parameters_in(row_of(relid))))
+	foreach(cell, untransformRelOptions(parameters_in(row)))
 		if (strcmp(lfirst_node(DefElem, cell)->defname, "shard") == 0)
 			return defGetString(lfirst(cell));
 	return NULL;
+}
+
+char *
+kluster_partition_shard(Oid relid)
+{
+	return shard_in(row_of(relid));
+}
+
+List *
+kluster_partition_shards(void)
+{
+	Relation catalog = table_open(RelationRelationId, AccessShareLock);
+	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
+	List *shards = NIL;
+	HeapTuple row;
+
+	while (HeapTupleIsValid(row = systable_getnext(scan)))
+	{
+		char *shard = shard_in(row);
+
+		if (shard != NULL)
+			shards = list_append_unique(shards, makeString(shard));
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return shards;
 }
 
 void

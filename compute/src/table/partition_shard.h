@@ -19,6 +19,9 @@ extern char *kluster_partition_shard(Oid relid);
 /* `shard`: NULL removes it. */
 extern void kluster_set_partition_shard(Oid relid, const char *shard);
 
+/* The different values (String) that the tables of this database have. */
+extern List *kluster_partition_shards(void);
+
 /* Sets or resets any storage parameters of a sharded or partitioned table, without checking them. */
 extern void kluster_store_parameters(Oid relid, List *parameters, bool reset);
 

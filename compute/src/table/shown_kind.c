@@ -271,18 +271,43 @@ is_inherited_flag(const Var *column, const Replacement *replacement)
 		   source->relid == StatisticRelationId;
 }
 
-/* stainherit AND listed_kind(starelid, 'p') = 'p', because the rows in the parts of a distributed table are its own. */
+/* listed_kind(relid, 'p') = 'p' */
+static Expr *
+is_not_distributed(Node *relid, Oid function)
+{
+	Expr *parent = letter_constant(RELKIND_PARTITIONED_TABLE);
+	FuncExpr *kind = makeFuncExpr(function, CHAROID, list_make2(relid, parent), InvalidOid, InvalidOid,
+								  COERCE_EXPLICIT_CALL);
+
+	return (Expr *) makeFuncExpr(F_CHAREQ, BOOLOID, list_make2(kind, parent), InvalidOid, InvalidOid,
+								 COERCE_EXPLICIT_CALL);
+}
+
+/* The rows in the parts of a distributed table are its own. */
 static Node *
 shown_inherited_flag(Var *column, Oid function)
 {
-	Expr *parent = letter_constant(RELKIND_PARTITIONED_TABLE);
-	FuncExpr *kind = makeFuncExpr(function, CHAROID,
-								  list_make2(kluster_sibling_oid(column, Anum_pg_statistic_starelid), parent),
-								  InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL);
-	FuncExpr *stays = makeFuncExpr(F_CHAREQ, BOOLOID, list_make2(kind, parent), InvalidOid, InvalidOid,
-								   COERCE_EXPLICIT_CALL);
+	Var *relid = kluster_sibling_oid(column, Anum_pg_statistic_starelid);
 
-	return (Node *) make_andclause(list_make2(column, stays));
+	return (Node *) make_andclause(list_make2(column, is_not_distributed((Node *) relid, function)));
+}
+
+/* A program that copies the key without the partitions would make a table that takes no rows. */
+static Node *
+shown_partition_key(FuncExpr *call, Oid function)
+{
+	CaseWhen *when = makeNode(CaseWhen);
+	CaseExpr *choice = makeNode(CaseExpr);
+
+	if (expression_returns_set((Node *) call))
+		return (Node *) call;
+	when->expr = is_not_distributed(copyObject((Node *) linitial(call->args)), function);
+	when->result = (Expr *) call;
+	choice->casetype = TEXTOID;
+	choice->casecollid = call->funccollid;
+	choice->args = list_make1(when);
+	choice->defresult = (Expr *) makeNullConst(TEXTOID, -1, call->funccollid);
+	return (Node *) choice;
 }
 
 /* A subquery would get the column of some row of the group, also where the grouping set makes it NULL. */
@@ -330,6 +355,11 @@ replace_columns(Node *node, void *context)
 		return shown((Var *) node, function);
 	if (OidIsValid(replacement->kind_function) && IsA(node, Var) && is_object_type((Var *) node, replacement))
 		return kluster_shown_object_type((Var *) node, replacement->kind_function);
+	if (OidIsValid(replacement->children_function) && is_funcclause(node) &&
+		castNode(FuncExpr, node)->funcid == F_PG_GET_PARTKEYDEF)
+		return shown_partition_key(castNode(FuncExpr,
+											expression_tree_mutator(node, replace_columns, context)),
+								   replacement->list_function);
 	if (kluster_is_object_call(node))
 		return kluster_replace_object_call(
 			castNode(FuncExpr, expression_tree_mutator(node, replace_columns, context)));

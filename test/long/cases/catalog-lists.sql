@@ -104,3 +104,58 @@ B: select count(*) from ev
 -- case: vacuumlo-finds-own-tables
 create table doc (id int primary key, body oid); insert into doc values (1, lo_create(7)); select lo_create(8)
 SELECT s.nspname, c.relname, a.attname FROM pg_class c, pg_attribute a, pg_namespace s, pg_type t WHERE a.attnum > 0 AND NOT a.attisdropped AND a.attrelid = c.oid AND a.atttypid = t.oid AND c.relnamespace = s.oid AND t.typname in ('oid', 'lo') AND c.relkind in ('r', 'm') AND s.nspname !~ '^pg_'
+
+-- case: more-than-100-names
+create table t1(id int primary key)
+create function named(query text, item text) returns setof name language plpgsql as $$ begin return query execute format(query, (select string_agg(format(item, g), ', ') from generate_series(1, 120) g)); end $$
+select named('select conname from pg_constraint where conname in (%s)', '''t%s_pkey''')
+
+-- case: dbeaver-lists-row-types-of-parts
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+create type pair as (a int)
+select t.typname, c.relkind from pg_type t left join pg_type et on et.oid = t.typelem left join pg_class c on c.oid = t.typrelid where (c.relkind is null or c.relkind = 'c') and (et.typcategory is null or et.typcategory <> 'C') and t.typnamespace = 'public'::regnamespace
+select typname from pg_type where typtype = 'c' and typnamespace = 'public'::regnamespace and not exists (select from pg_class where oid = typrelid and relkind <> 'c')
+select typname from pg_type left join pg_class c on c.oid = typrelid and relkind = 'r' where typnamespace = 'public'::regnamespace
+
+-- case: indexes-without-constraint
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+select c.relname from pg_index i join pg_class c on c.oid = indexrelid left join pg_constraint k on conindid = indexrelid where relnamespace = 'public'::regnamespace and k.oid is null
+select indexrelid::regclass from pg_index where indrelid::regclass::text like 't%'
+
+-- case: jdbc-primary-keys-of-schema
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+select ct.relname, a.attname, ci.relname from pg_class ct join pg_attribute a on ct.oid = a.attrelid join pg_namespace n on ct.relnamespace = n.oid join pg_index i on a.attrelid = i.indrelid join pg_class ci on ci.oid = i.indexrelid where n.nspname = 'public' and i.indisprimary and a.attnum = any (i.indkey)
+
+-- case: rails-schema-has-key-but-no-partitions
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+select c.relname from pg_class c left join pg_namespace n on n.oid = c.relnamespace where n.nspname = any (current_schemas(false)) and c.relkind in ('r','p')
+select pg_catalog.pg_get_partkeydef(c.oid) from pg_catalog.pg_class c left join pg_namespace n on n.oid = c.relnamespace where c.relname = 't' and c.relkind in ('r','p') and n.nspname = any (current_schemas(false))
+
+-- case: join-on-tableoid-loses-rows
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+create table archive as select t.id, c.relkind::text as kind from t join pg_class c on c.oid = t.tableoid
+select count(*) from archive
+select count(*) from t join pg_constraint on conrelid = t.tableoid and contype = 'p'
+
+-- case: part-named-by-number
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+create function keys(o bigint, out a int, out b int) language plpgsql as $$ begin execute format('select count(*) from pg_constraint where conrelid = %s::oid', o) into a; select count(*) into b from pg_constraint where conrelid = o; end $$
+select keys(tableoid::bigint) from t where id = 1
+
+-- case: loop-by-size-changes-rows-twice
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+do $$ declare x regclass; begin for x in select oid from pg_class where relkind = 'r' and relnamespace = 'public'::regnamespace order by pg_total_relation_size(oid) loop execute format('update %s set n = n * 100', x); end loop; end $$
+select sum(n) from t
+
+-- case: leaves-of-tree-include-the-table
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+create function rows_of(r regclass, out n bigint) language plpgsql as $$ begin execute format('select count(*) from %s', r) into n; end $$
+select sum(rows_of(oid)) from pg_class where relkind = 'r' and oid in (select relid from pg_partition_tree('t') union select 't'::regclass)

@@ -133,3 +133,24 @@ K: alter table t set (distribute_by = id, partitions = 2)
 update t set a = 'new'; analyze t
 select most_common_vals::text from pg_stats where tablename = 't' and attname = 'a'
 select most_common_vals::text from pg_stats where tablename = 't' and attname = 'a' and not inherited
+
+-- case: dump-without-its-search-path
+set check_function_bodies = false; set row_security = off
+create table public.t(id int not null, n int) partition by hash (id); create table public.t_p0(id int not null, n int); create table public.t_p1(id int not null, n int); alter table only public.t attach partition public.t_p0 for values with (modulus 2, remainder 0) /* kluster: generated */; alter table only public.t attach partition public.t_p1 for values with (modulus 2, remainder 1) /* kluster: generated */;
+alter table only public.t add constraint t_pkey primary key (id)
+alter table only public.t_p0 add constraint t_p0_pkey primary key (id)
+alter table only public.t_p1 add constraint t_p1_pkey primary key (id)
+alter index public.t_pkey attach partition public.t_p0_pkey; alter index public.t_pkey attach partition public.t_p1_pkey
+B: insert into t values (1, 1), (1, 2)
+
+-- case: tableoid-in-list-or-parameter
+create table t(id int primary key, n int); insert into t select g, g from generate_series(1, 20) g
+K: alter table t set (distribute_by = id, partitions = 2)
+create table u(id int)
+select count(*) from t where tableoid in ('t'::regclass, 'u'::regclass)
+delete from t where tableoid not in ('t'::regclass, 'u'::regclass)
+set plan_cache_mode = force_generic_plan; prepare q(regclass, oid[]) as select count(*) filter (where $1 = tableoid), count(*) filter (where (select t.tableoid <> all ($2))) from t
+execute q('t', array['t'::regclass])
+execute q('u', array['u'::regclass])
+execute q(null, array[null, 't'::regclass])
+select count(*) from t where tableoid = to_regclass('t')

@@ -236,8 +236,9 @@ kluster_take_dumped_part(Oid table, Oid partition, const PlannedStmt *planned, c
 	bool is_marked =
 		strstr(planned->stmt_len > 0 ? pnstrdup(text, planned->stmt_len) : text, KLUSTER_DUMPED_PART) != NULL;
 
+	/* In another session, the statements of the dump for the table would cover the parts, and those for the parts would fail. */
 	if (kluster_has_hash_key(table) && kluster_is_managed(partition) &&
-		kluster_follows_new_rule("dumped part", is_marked))
+		kluster_follows_new_rule("dumped part", is_marked && kluster_restores_dump()))
 		kluster_mark_as_loaded_part(table, partition);
 	CommandCounterIncrement();
 }

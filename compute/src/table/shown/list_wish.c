@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "access/sysattr.h"
 #include "access/transam.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_foreign_table.h"
@@ -34,9 +35,11 @@ typedef struct Findings
 typedef struct Search
 {
 	Findings *found;
-	List *queries; /* around the expression, the innermost first */
-	bool selects;  /* false in the output of a list, and in conditions that leave out what they describe */
-	bool is_exact; /* in an operand of = */
+	List *queries;	 /* around the expression, the innermost first */
+	bool selects;	 /* false in the output of a list, and in conditions that leave out what they describe */
+	bool is_exact;	 /* in an operand of = */
+	bool is_oid;	 /* in a cast to an OID */
+	bool only_sorts; /* in an ORDER BY that does not decide which rows there are */
 } Search;
 
 /* The parts have the sizes and the counters, so a sum would be wrong without them. */
@@ -51,12 +54,22 @@ needs_parts(Oid function)
 }
 
 static bool
-can_be_name(Oid type)
+is_cast_to_oid(const Node *node)
+{
+	Oid type = IsA(node, RelabelType) || IsA(node, FuncExpr) || IsA(node, ArrayCoerceExpr) ? exprType(node)
+																						   : InvalidOid;
+
+	return type == OIDOID || type == REGCLASSOID || type == OIDARRAYOID;
+}
+
+static bool
+can_be_name(const Search *search, Oid type)
 {
 	Oid base = getBaseType(type_is_array(type) ? get_element_type(type) : type);
 
 	return base == NAMEOID || base == TEXTOID || base == VARCHAROID || base == REGCLASSOID ||
-		   base == REGNAMESPACEOID || type == OIDOID;
+		   base == REGNAMESPACEOID || base == OIDOID ||
+		   (search->is_oid && (base == INT2OID || base == INT4OID || base == INT8OID));
 }
 
 /* Such as 'orders_p%', '_p[0-9]+' and '%_p0', or a piece to which the query appends the number. */
@@ -90,7 +103,8 @@ examine_constant(const Search *search, const Const *value)
 	getTypeOutputInfo(value->consttype, &output, &is_long);
 	text = OidOutputFunctionCall(output, value->constvalue);
 	wish_parts(search, search->selects && !search->is_exact && is_pattern_of_parts(text), KLUSTER_ALL_PARTS);
-	return value->consttype == REGCLASSOID || strstr(text, "_p") != NULL || strstr(text, "kluster") != NULL;
+	return search->is_oid || value->consttype == OIDARRAYOID || value->consttype == REGCLASSOID ||
+		   strstr(text, "_p") != NULL || strstr(text, "kluster") != NULL;
 }
 
 static RangeTblEntry *
@@ -219,22 +233,32 @@ static void
 examine(Search *search, Node *node)
 {
 	Findings *found = search->found;
+	const Query *query = linitial(search->queries);
 
+	search->is_oid |= is_cast_to_oid(node);
+	if (IsA(node, TargetEntry) && castNode(TargetEntry, node)->resjunk)
+		search->only_sorts =
+			!query->hasAggs && !query->hasWindowFuncs && !query->hasDistinctOn && query->limitCount == NULL;
 	if (IsA(node, RangeTblRef))
-		examine_source(search, rt_fetch(castNode(RangeTblRef, node)->rtindex,
-										linitial_node(Query, search->queries)->rtable)
-								   ->relid);
+		examine_source(search, rt_fetch(castNode(RangeTblRef, node)->rtindex, query->rtable)->relid);
 	else if (IsA(node, Var))
 	{
-		examine_source(search, source_of(search, (Var *) node)->relid);
+		Oid relid = source_of(search, (Var *) node)->relid;
+
+		examine_source(search, relid);
+		wish_parts(search,
+				   castNode(Var, node)->varattno == TableOidAttributeNumber && relid >= FirstNormalObjectId,
+				   KLUSTER_ALL_PARTS);
 		wish_parts(search, search->selects && is_column(search, node, Anum_pg_class_relispartition),
 				   KLUSTER_PARTS_OF_ROOTS);
 		found->reads_kind |= is_column(search, node, Anum_pg_class_relkind);
 	}
 	else if (IsA(node, FuncExpr))
 	{
-		wish_parts(search, needs_parts(castNode(FuncExpr, node)->funcid), KLUSTER_ALL_PARTS);
-		found->reads_partition_keys |= castNode(FuncExpr, node)->funcid == F_PG_GET_PARTKEYDEF;
+		wish_parts(search, !search->only_sorts && needs_parts(castNode(FuncExpr, node)->funcid),
+				   KLUSTER_ALL_PARTS);
+		found->needs_partitioned |=
+			search->selects && castNode(FuncExpr, node)->funcid == F_PG_PARTITION_TREE;
 		search->is_exact &=
 			list_length(castNode(FuncExpr, node)->args) == 1 && !castNode(FuncExpr, node)->funcvariadic;
 	}
@@ -243,13 +267,12 @@ examine(Search *search, Node *node)
 	else if (IsA(node, ScalarArrayOpExpr))
 		enter_operator(search, castNode(ScalarArrayOpExpr, node)->opno,
 					   castNode(ScalarArrayOpExpr, node)->args);
-	else if (IsA(node, Const) ? !castNode(Const, node)->constisnull && can_be_name(exprType(node)) &&
+	else if (IsA(node, Const) ? !castNode(Const, node)->constisnull && can_be_name(search, exprType(node)) &&
 									examine_constant(search, (Const *) node)
 							  : IsA(node, Param) && castNode(Param, node)->paramkind == PARAM_EXTERN &&
-									can_be_name(exprType(node)))
+									can_be_name(search, exprType(node)))
 		found->wish.names = list_append_unique(found->wish.names, node);
-	else if (is_negation(node) ||
-			 (IsA(node, TargetEntry) && has_rows_of_relations(linitial(search->queries))))
+	else if (is_negation(node) || (IsA(node, TargetEntry) && has_rows_of_relations(query)))
 		search->selects = false;
 }
 

@@ -4,11 +4,13 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "access/transam.h"
 #include "catalog/index.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_collation.h"
 #include "catalog/pg_constraint.h"
+#include "catalog/pg_index.h"
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
@@ -52,13 +54,19 @@ is_named(const char *name, const char *names)
 }
 
 static bool
+names_relation(Oid relid, const char *names)
+{
+	return is_named(get_rel_name(relid), names) || is_named(psprintf("%u", relid), names);
+}
+
+static bool
 lists_part(Oid relid, KlusterWishedParts parts, const char *names)
 {
 	Oid part = get_rel_relkind(relid) == RELKIND_PARTITIONED_INDEX ? IndexGetRelation(relid, true) : relid;
 	Oid table = parts == KLUSTER_ALL_PARTS ? InvalidOid : kluster_table_of_part(part);
 
 	return !OidIsValid(table) || (parts == KLUSTER_PARTS_OF_ROOTS && !get_rel_relispartition(table)) ||
-		   is_named(get_rel_name(part), names) || is_named(get_rel_name(relid), names);
+		   names_relation(part, names) || names_relation(relid, names);
 }
 
 static bool
@@ -86,7 +94,12 @@ kluster_is_listed(PG_FUNCTION_ARGS)
 
 	if (PG_GETARG_OID(0) == ConstraintRelationId)
 		PG_RETURN_BOOL(lists_constraint(object, parts, names));
-	if (get_rel_namespace(object) == get_namespace_oid(OWN_SCHEMA, true))
+	if (PG_GETARG_OID(0) == TypeRelationId)
+		object = get_typ_typrelid(type_is_array(object) ? get_element_type(object) : object);
+	if (!OidIsValid(object))
+		PG_RETURN_BOOL(true);
+	if (PG_GETARG_OID(0) != IndexRelationId &&
+		get_rel_namespace(object) == get_namespace_oid(OWN_SCHEMA, true))
 		PG_RETURN_BOOL(get_rel_relkind(object) == RELKIND_VIEW || is_named(OWN_SCHEMA, names));
 	PG_RETURN_BOOL(lists_part(object, parts, names));
 }
@@ -111,18 +124,23 @@ as_text(Expr *value)
 	return (Expr *) cast;
 }
 
+/* Through an array, because a function takes at most 100 arguments. */
 static Expr *
 all_names(const KlusterListWish *wish)
 {
-	List *texts =
-		list_make1(makeConst(TEXTOID, -1, C_COLLATION_OID, -1, CStringGetTextDatum(" "), false, false));
+	Const *space = makeConst(TEXTOID, -1, C_COLLATION_OID, -1, CStringGetTextDatum(" "), false, false);
+	ArrayExpr *texts = makeNode(ArrayExpr);
 	ListCell *cell;
 
+	if (wish->names == NIL)
+		return (Expr *) space;
+	texts->array_typeid = TEXTARRAYOID;
+	texts->array_collid = C_COLLATION_OID;
+	texts->element_typeid = TEXTOID;
 	foreach(cell, wish->names)
-		texts = lappend(texts, as_text(lfirst(cell)));
-	return wish->names == NIL ? linitial(texts)
-							  : (Expr *) makeFuncExpr(F_CONCAT_WS, TEXTOID, texts, C_COLLATION_OID,
-													  C_COLLATION_OID, COERCE_EXPLICIT_CALL);
+		texts->elements = lappend(texts->elements, as_text(lfirst(cell)));
+	return (Expr *) makeFuncExpr(F_ARRAY_TO_STRING_ANYARRAY_TEXT, TEXTOID, list_make2(texts, space),
+								 C_COLLATION_OID, C_COLLATION_OID, COERCE_EXPLICIT_CALL);
 }
 
 static Expr *
@@ -156,6 +174,17 @@ is_listed(const Hiding *hiding, Expr *is_suspect, Oid catalog, Expr *object)
 															C_COLLATION_OID, COERCE_EXPLICIT_CALL)));
 }
 
+/* For catalogs in which nothing tells the rows of partitions from others. */
+static Expr *
+is_built_in_or_listed(const Hiding *hiding, Oid catalog, Expr *object)
+{
+	Expr *is_added =
+		make_opclause(lookup_type_cache(OIDOID, TYPECACHE_GT_OPR)->gt_opr, BOOLOID, false, copyObject(object),
+					  number(OIDOID, FirstNormalObjectId - 1), InvalidOid, InvalidOid);
+
+	return is_listed(hiding, is_added, catalog, object);
+}
+
 /* NULL: all rows are visible. */
 static Expr *
 filter_of(const Hiding *hiding, Oid catalog, int source)
@@ -166,8 +195,12 @@ filter_of(const Hiding *hiding, Oid catalog, int source)
 												  has_oid(source, Anum_pg_class_relnamespace,
 														  get_func_namespace(hiding->function)))),
 						 catalog, column(source, Anum_pg_class_oid, OIDOID));
+	if (catalog == TypeRelationId && hiding->wish->is_list)
+		return is_built_in_or_listed(hiding, catalog, column(source, Anum_pg_type_oid, OIDOID));
 	if (hiding->wish->parts == KLUSTER_ALL_PARTS)
 		return NULL;
+	if (catalog == IndexRelationId)
+		return is_built_in_or_listed(hiding, catalog, column(source, Anum_pg_index_indexrelid, OIDOID));
 	if (catalog == ConstraintRelationId)
 		return is_listed(hiding, make_notclause(column(source, Anum_pg_constraint_conislocal, BOOLOID)),
 						 catalog, column(source, Anum_pg_constraint_oid, OIDOID));
@@ -184,7 +217,7 @@ bool
 kluster_has_unlisted_rows(const RangeTblEntry *entry)
 {
 	return entry->relid == RelationRelationId || entry->relid == ConstraintRelationId ||
-		   entry->relid == TriggerRelationId;
+		   entry->relid == TriggerRelationId || entry->relid == IndexRelationId;
 }
 
 static bool
