@@ -44,6 +44,7 @@ typedef struct Cursor
 	Oid role;				  /* of the session, when the holder got it */
 	int depth;				  /* of the holder */
 	KlusterReliance reliance; /* of the rows that were read ahead */
+	KlusterReliance end;	  /* of the fact that no further row follows them */
 	MemoryContextCallback forget;
 } Cursor;
 
@@ -100,6 +101,17 @@ static KlusterReliance
 reliance_of(const Cursor *cursor)
 {
 	return kluster_reliance_of(kluster_coming_expressions(cursor->query->planstate, cursor->is_fetched));
+}
+
+/* The columns of the result do not decide how many rows it has, unless they return sets. */
+static KlusterReliance
+reliance_of_end(const Cursor *cursor)
+{
+	PlanState *top = cursor->query->planstate;
+	List *expressions = kluster_coming_expressions(top, cursor->is_fetched);
+
+	return kluster_reliance_of(
+		IsA(top, ProjectSetState) ? expressions : list_delete_ptr(expressions, top->plan->targetlist));
 }
 
 static Cursor *
@@ -184,10 +196,16 @@ keeps_its_turn(const Cursor *cursor)
 static bool
 awaits_reader(const Cursor *cursor, const List *changed)
 {
+	KlusterReliance reliance;
+
 	if (is_reader_known(cursor) ||
 		(kluster_repeats_scans(cursor->query->estate, changed) && !can_read_outside(cursor)))
 		return false;
-	return reliance_of(cursor).on_user;
+	reliance = reliance_of(cursor);
+	/* Nothing would keep another reader from the portal's own store. */
+	if (!can_read_ahead(cursor->portal) && cursor->holder.user != GetOuterUserId())
+		return reliance.on_user;
+	return reliance.on_user && !kluster_would_lose_rows(&reliance, changed, cursor->query->snapshot->curcid);
 }
 
 /* A cursor that locks must lock only the rows that are fetched. */
@@ -252,6 +270,7 @@ finish(void *argument)
 		read_rest(portal);
 		caller = MemoryContextSwitchTo(cursor->query->estate->es_query_cxt);
 		cursor->reliance = reliance_of(cursor);
+		cursor->end = reliance_of_end(cursor);
 		MemoryContextSwitchTo(caller);
 	}
 	else
@@ -273,7 +292,8 @@ kluster_fetch_cursor(const QueryDesc *query)
 		if (cursor->query != query)
 			continue;
 		if (!cursor->portal->atEnd)
-			kluster_require_to_hold(&cursor->reliance);
+			kluster_require_to_hold(kluster_has_returned_all(query->planstate) ? &cursor->end
+																			   : &cursor->reliance);
 		cursor->is_fetched = true;
 		if (cursor->depth != depth || cursor->holder.user != GetUserId())
 			hand_over(cursor, kluster_surroundings());

@@ -17,6 +17,7 @@ typedef struct Ahead
 	PlanState *node;
 	ExecProcNodeMtd next_row; /* the node's own function */
 	Tuplestorestate *rows;	  /* NULL: not read yet */
+	int64 taken;			  /* of these rows */
 	TupleTableSlot *kept;	  /* NULL: there are no rows */
 	TupleTableSlot *returned; /* of the node's kind, on which the expressions above it rely */
 	MemoryContextCallback forget;
@@ -81,6 +82,7 @@ next_kept_row(PlanState *node)
 		read_all(ahead);
 	if (ahead->kept == NULL || !tuplestore_gettupleslot(ahead->rows, true, false, ahead->kept))
 		return NULL;
+	ahead->taken++;
 	return ExecCopySlot(ahead->returned, ahead->kept);
 }
 
@@ -107,6 +109,14 @@ kluster_read_ahead_at_start(PlanState *node)
 	MemoryContextRegisterResetCallback(node->state->es_query_cxt, &ahead->forget);
 	RegisterExprContextCallback(CreateExprContext(node->state), end_rows, PointerGetDatum(ahead));
 	ExecSetExecProcNode(node, next_kept_row);
+}
+
+bool
+kluster_has_returned_all(const PlanState *node)
+{
+	const Ahead *ahead = find(node);
+
+	return ahead != NULL && ahead->rows != NULL && ahead->taken == tuplestore_tuple_count(ahead->rows);
 }
 
 void

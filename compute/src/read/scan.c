@@ -14,6 +14,7 @@
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/clauses.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -360,6 +361,24 @@ values_of(const KlusterScan *scan)
 	return ((ForeignScan *) scan->node->ss.ps.plan)->fdw_exprs;
 }
 
+/* Without those that are still to be computed for other parts of the statement. */
+static List *
+subqueries_for(const KlusterScan *scan)
+{
+	const PlanState *node = &scan->node->ss.ps;
+	List *subqueries = list_copy(node->state->es_subplanstates);
+	Bitmapset *own = pull_paramids((Expr *) values_of(scan));
+
+	for (int i = 0; i < list_length(node->state->es_plannedstmt->paramExecTypes); i++)
+	{
+		const SubPlanState *waiting = node->state->es_param_exec_vals[i].execPlan;
+
+		if (waiting != NULL && !bms_overlap_list(own, waiting->subplan->setParam))
+			subqueries = list_delete_ptr(subqueries, waiting->planstate);
+	}
+	return subqueries;
+}
+
 static void
 note_reliance(KlusterScan *scan)
 {
@@ -368,7 +387,7 @@ note_reliance(KlusterScan *scan)
 	List *inner = NIL;
 	ListCell *cell;
 
-	foreach(cell, has_subquery_value((Node *) values_of(scan), NULL) ? estate->es_subplanstates : NIL)
+	foreach(cell, has_subquery_value((Node *) values_of(scan), NULL) ? subqueries_for(scan) : NIL)
 		if (lfirst(cell) != NULL)
 			inner = lappend(inner, kluster_coming_expressions(lfirst(cell), false));
 	scan->values = kluster_reliance_of(values_of(scan));
@@ -476,6 +495,15 @@ reads_any(const KlusterScan *scan, const List *relids)
 }
 
 static bool
+must_precede(const KlusterScan *scan, const List *changed)
+{
+	CommandId command = scan->node->ss.ps.state->es_snapshot->curcid;
+
+	return reads_any(scan, changed) || kluster_would_lose_rows(&scan->values, changed, command) ||
+		   kluster_would_lose_rows(&scan->subqueries, changed, command);
+}
+
+static bool
 note_as_repeated(PlanState *node, void *context)
 {
 	if (kluster_scan_in(node) != NULL)
@@ -509,7 +537,7 @@ kluster_start_scans(EState *estate, Oid relid, CmdType operation)
 
 		repeat = repeat || (scan->repeats && scan->node->ss.ps.state == estate);
 		if (can_start(scan) &&
-			(!scan->awaits_reader || reads_any(scan, kluster_changed_with(relid, operation))))
+			(!scan->awaits_reader || must_precede(scan, kluster_changed_with(relid, operation))))
 			start_early(scan);
 		has_portions = has_portions || scan->portions != NULL;
 	}

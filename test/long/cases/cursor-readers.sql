@@ -101,3 +101,103 @@ create function v_of(i int) returns int stable language plpgsql as $$ begin retu
 create function work() returns void security definer set search_path = public language plpgsql as $$ declare r record; c cursor for select id, v_of(id + 1) v from t where id > (select min(id) from t) order by id; begin update t set v = v + 1; for r in select id, v_of(id - 1) v from t order by id loop perform set_config('app.tenant', r.id::text, true); update t set v = r.v where id = r.id; end loop; open c; insert into log values (0); loop fetch c into r; exit when not found; begin update t set v = r.v where id = r.id; exception when division_by_zero then end; end loop; close c; end $$
 set role clerk; select work(); reset role
 select sum(v * id) from t
+
+-- case: definer-reads-own-cursor-after-change
+create table t(id int primary key, v int); insert into t values (1, 1), (2, 2)
+create function v_of(i int) returns int stable language plpgsql as $$ begin return (select v from t where id = i); end $$
+create function job() returns int security definer language plpgsql as $$ declare c cursor for select v_of(id) from t order by id; n int; begin update t set v = v + 1; open c; update t set v = v + 10; fetch c into n; close c; return n; end $$
+select job()
+select * from t order by id
+
+-- case: function-with-search-path-reads-own-cursor
+create table t(id int primary key, v int); insert into t values (1, 1), (2, 2)
+create function v_of(i int) returns int stable language plpgsql as $$ begin return (select v from t where id = i); end $$
+create function job() returns int set search_path = public language plpgsql as $$ declare c cursor for select v_of(id) from t order by id; n int; begin open c; update t set v = v + 10; fetch c into n; close c; return n; end $$
+begin isolation level repeatable read; select job()
+commit
+select * from t order by id
+
+-- case: cursor-for-changes-since-watermark
+create table ev(id int primary key); insert into ev values (1), (2), (3); create table mark(id int primary key, n int)
+create function last_mark() returns int stable language plpgsql as $$ begin return (select n from mark); end $$
+create function news() returns refcursor security definer language plpgsql as $$ declare c refcursor := 'c'; begin insert into mark values (1, 1) on conflict do nothing; open c for select id from ev where id > last_mark() order by id; update mark set n = 3; return c; end $$
+begin; select news()
+fetch all c
+commit
+
+-- case: loop-changes-table-under-set-role
+create role clerk; grant clerk to current_user
+create table t(id int primary key, v int); insert into t select i, i from generate_series(1, 30) i; grant all on t to clerk
+create function v_of(i int) returns int stable language plpgsql as $$ begin return (select v from t where id = i); end $$
+do $$ declare r record; begin update t set v = v + 1; for r in select id, v_of(id) v from t loop set local role clerk; update t set v = r.v * 2 where id = r.id; reset role; end loop; end $$
+select sum(v) from t
+
+-- case: loop-sets-time-zone-of-each-account
+create table t(id int primary key, zone text); insert into t select i, 'Etc/GMT+' || i % 12 from generate_series(1, 30) i; create table log(n int)
+create function twice(i int) returns int stable language plpgsql as $$ begin return 2 * i; end $$
+do $$ declare r record; begin for r in select twice(id) n, zone from t loop perform set_config('timezone', r.zone, true); insert into log values (r.n); end loop; end $$
+select sum(n) from log
+
+-- case: fetch-behind-last-row-is-refused
+create table t(id int primary key); insert into t values (1); create table log(n text); set app.step = 'a'
+create function step(i int) returns text stable language plpgsql as $$ begin return current_setting('app.step') || i; end $$
+do $$ declare c no scroll cursor for select step(id) from t; s text; begin open c; loop fetch c into s; exit when not found; insert into log values (s); perform set_config('app.step', 'b', true); end loop; end $$
+select * from log
+
+-- case: commit-fails-for-held-cursor
+create role clerk; grant clerk to current_user
+create table t(id int primary key, d date); insert into t values (1, '2020-01-01'), (2, '2020-01-01'); create table log(n int)
+create function year_of(d date) returns int stable language plpgsql as $$ begin return extract(year from d); end $$
+begin; declare c no scroll cursor with hold for select year_of(d) from t
+insert into log values (1); set local role clerk
+commit
+fetch all c
+select * from log
+
+-- case: cursor-keeps-former-search-path
+create schema a; create schema b; create table a.rate(n int); create table b.rate(n int); insert into a.rate values (1); insert into b.rate values (2)
+create table t(id int primary key); insert into t values (1), (2); create table log(n int)
+create function rate_now() returns int stable language plpgsql as $$ begin return (select n from rate); end $$
+begin; set local search_path = a, public; declare c no scroll cursor for select id from t where id = rate_now()
+set local search_path = b, public
+fetch all c
+commit
+
+-- case: unrelated-subquery-refuses-fetch
+create table t(id int primary key); insert into t values (1), (2); create temp table m(n int); insert into m values (0); set app.lang = 'en'
+begin; declare c no scroll cursor for select id, (select current_setting('app.lang')) from t where id > (select max(n) from m) order by id
+set local app.lang = 'de'
+fetch all c
+commit
+
+-- case: definer-reads-own-cursor-for-other-user
+create role clerk; grant clerk to current_user
+create table t(id int primary key, v int); insert into t values (1, 1), (2, 2); create table ids(id int primary key); insert into ids values (1), (2)
+K: alter table t set (distribute_by = id, partitions = 2)
+create view shown as select * from t
+create function v_of(i int) returns int stable language plpgsql as $$ begin return (select v from t where id = i); end $$
+create function shown_of(i int) returns int stable language sql return (select v from shown where id = i)
+create function job() returns int[] security definer set search_path = public language plpgsql as $$ declare c cursor for select v_of(id) from ids order by id; d scroll cursor for select shown_of(id) from ids order by id; n int; m int; begin update t set v = v + 1; open c; open d; update t set v = v + 10; fetch c into n; fetch last from d into m; close c; close d; return array[n, m]; end $$
+set role clerk; select job()
+
+-- case: refcursor-between-two-log-entries
+create role clerk; grant clerk to current_user
+create table t(id int primary key); insert into t values (1), (2); create table log(n int); create table pay(id int primary key, n int); insert into pay values (1, 10), (2, 20); alter table pay enable row level security; create policy p on pay using (id = 1); grant select on pay to clerk
+create function pay_of(i int) returns int stable language plpgsql as $$ begin return (select n from pay where id = i); end $$
+create function list() returns refcursor security definer set search_path = public language plpgsql as $$ declare c refcursor := 'c'; begin insert into log values (1); open c for select id, pay_of(id) from t order by id; insert into log values (2); return c; end $$
+set role clerk
+begin isolation level repeatable read; select list()
+fetch all c
+commit
+
+-- case: cursor-refuses-only-zones-and-paths-that-matter
+create schema other; create table other.t(id int); create table t(id int primary key); insert into t values (1), (2); create table e(id int primary key, at timestamptz); insert into e values (1, '2024-01-01 23:00+00')
+create function at_of(i int) returns text stable language plpgsql as $$ begin return (select at from e where id = i); end $$
+create function id_of(i int) returns int stable language plpgsql as $$ begin return (select id from t where id = i); end $$
+begin; declare a no scroll cursor for select at_of(id) from t; declare b no scroll cursor for select id_of(id) from t order by id
+insert into t values (3); set local timezone = 'Asia/Tokyo'; set local search_path = public, other
+fetch 1 b
+K: do $$ declare k refcursor := 'a'; begin move k; assert false; exception when feature_not_supported then end $$
+set local search_path = other, public
+K: do $$ declare k refcursor := 'b'; begin move k; assert false; exception when feature_not_supported then end $$
+commit

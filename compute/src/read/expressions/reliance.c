@@ -6,35 +6,49 @@
 
 #include "access/htup_details.h"
 #include "access/transam.h"
+#include "access/xact.h"
 #include "catalog/pg_proc.h"
 #include "common/hashfn.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "parser/scansup.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/catcache.h"
 #include "utils/fmgroids.h"
 #include "utils/guc_tables.h"
+#include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
 #include "base/compat.h"
+#include "read/expressions/named_objects.h"
 #include "read/expressions/reliance.h"
+#include "read/own_changes.h"
 
 #define BLANKS " \t\r\n"
 
-static const char *const formats[] = {"TimeZone",			"DateStyle",	"IntervalStyle",
-									  "extra_float_digits", "bytea_output", "lc_monetary",
-									  "lc_numeric",			"lc_time",		"default_text_search_config"};
+static const char *const formats[] = {
+	"DateStyle",  "IntervalStyle", "extra_float_digits",		"bytea_output", "lc_monetary",
+	"lc_numeric", "lc_time",	   "default_text_search_config"};
 
 /* Queries count because of privileges and policies. */
 static const char *const words_of_user[] = {"current_user",		   "current_role", "user",	"pg_has_role",
 											"row_security_active", "from",		   "table", "execute",
 											"query_to_xml",		   "table_to_xml"};
 
+static const char *const words_of_time[] = {"now",			"current_date",
+											"current_time", "current_timestamp",
+											"localtime",	"localtimestamp",
+											"zone"};
+
+/* FROM separates their arguments. */
+static const char *const calls_with_from[] = {"extract", "substring", "trim", "overlay"};
+
 typedef struct Search
 {
 	KlusterReliance found;
-	List *seen; /* OIDs of functions */
+	bool has_own_path; /* the present function, or one of its callers */
+	List *seen;		   /* OIDs of functions */
 	List *
 		definers; /* rows of functions with SECURITY DEFINER. They come last, because the user does not matter in them */
 } Search;
@@ -42,11 +56,29 @@ typedef struct Search
 static bool note_node(Node *node, void *context);
 static bool note_function(Oid function, void *context);
 
+static bool
+is_among(const char *word, const char *const *words, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(word, words[i]) == 0)
+			return true;
+	return false;
+}
+
+static void
+note_name(Search *search, char *name, bool is_searched)
+{
+	search->found.words = list_append_unique(search->found.words, makeString(name));
+	if (is_searched)
+		search->found.searched = list_append_unique(search->found.searched, makeString(name));
+}
+
 static void
 note_word(Search *search, const char *word)
 {
-	for (size_t i = 0; i < lengthof(words_of_user); i++)
-		search->found.on_user |= strcmp(word, words_of_user[i]) == 0;
+	search->found.has_times |= is_among(word, words_of_time, lengthof(words_of_time));
+	search->found.is_opaque |= strcmp(word, "execute") == 0 || strstr(word, "_to_xml") != NULL;
+	search->found.on_user |= is_among(word, words_of_user, lengthof(words_of_user));
 	search->found.on_user |= strstr(word, "_privilege") != NULL;
 	if (strstr(word, "current_schema") != NULL)
 		search->found.settings = lappend(search->found.settings, pstrdup("search_path"));
@@ -75,12 +107,17 @@ note_namesakes(Search *search, const char *name)
 }
 
 static void
-note_text(Search *search, const char *at)
+note_text(Search *search, const char *text)
 {
+	const char *at = text;
+	const char *no_query_until = text;
+
 	while (*at != '\0')
 	{
 		int length = 0;
-		const char *word;
+		bool is_qualified = (at > text && at[-1] == '.') || (at > text + 1 && strncmp(at - 2, ".\"", 2) == 0);
+		bool may_be_query = at >= no_query_until;
+		char *word;
 
 		while (isalnum((unsigned char) at[length]) || at[length] == '_' || IS_HIGHBIT_SET(at[length]))
 			length++;
@@ -91,7 +128,13 @@ note_text(Search *search, const char *at)
 		}
 		word = at[length] == '"' ? pnstrdup(at, length) : downcase_truncate_identifier(at, length, false);
 		at += length + strspn(at + length, "\"" BLANKS);
-		note_word(search, word);
+		if (may_be_query || strcmp(word, "from") != 0)
+			note_word(search, word);
+		note_name(search, word, !is_qualified && *at != '.' && !search->has_own_path);
+		if (*at == '(' && is_among(word, calls_with_from, lengthof(calls_with_from)))
+			no_query_until = at + 1 + strcspn(at + 1, "()\n");
+		else if (strcmp(word, "distinct") == 0)
+			no_query_until = at + 1;
 		if (*at == '(' && strcmp(word, "current_setting") == 0)
 			note_written_setting(search, at + 1 + strspn(at + 1, BLANKS));
 		else if (*at == '(')
@@ -99,18 +142,43 @@ note_text(Search *search, const char *at)
 	}
 }
 
+static bool
+sets_path(HeapTuple function)
+{
+	bool is_null;
+	Datum array = SysCacheGetAttr(PROCOID, function, Anum_pg_proc_proconfig, &is_null);
+	Datum *settings;
+	int count;
+
+	if (is_null)
+		return false;
+	deconstruct_array(DatumGetArrayTypeP(array), TEXTOID, -1, false, TYPALIGN_INT, &settings, NULL, &count);
+	for (int i = 0; i < count; i++)
+		if (strncmp(TextDatumGetCString(settings[i]), "search_path=", strlen("search_path=")) == 0)
+			return true;
+	return false;
+}
+
 static void
 note_body(Search *search, HeapTuple function)
 {
+	Form_pg_proc form = (Form_pg_proc) GETSTRUCT(function);
+	const char *language = get_language_name(form->prolang, false);
+	bool had_own_path = search->has_own_path;
 	bool is_text;
 	Datum body = SysCacheGetAttr(PROCOID, function, Anum_pg_proc_prosqlbody, &is_text);
 
 	check_stack_depth();
+	search->found.is_opaque |= strcmp(language, "sql") != 0 && strcmp(language, "plpgsql") != 0;
+	for (int i = 0; i < form->pronargs; i++)
+		search->found.has_times |= kluster_may_hold_times(form->proargtypes.values[i]);
+	search->has_own_path |= sets_path(function);
 	if (is_text)
 		note_text(search,
 				  TextDatumGetCString(SysCacheGetAttr(PROCOID, function, Anum_pg_proc_prosrc, &is_text)));
 	else
 		(void) note_node(stringToNode(TextDatumGetCString(body)), search);
+	search->has_own_path = had_own_path;
 }
 
 static bool
@@ -123,10 +191,12 @@ note_function(Oid function, void *context)
 
 	if (!HeapTupleIsValid(tuple))
 		return false;
+	search->found.has_times |= kluster_may_hold_times(((Form_pg_proc) GETSTRUCT(tuple))->prorettype);
 	if (((Form_pg_proc) GETSTRUCT(tuple))->provolatile != PROVOLATILE_IMMUTABLE)
 	{
 		search->seen = lappend_oid(search->seen, function);
 		search->found.on_formats = true;
+		search->found.has_times |= function < FirstNormalObjectId;
 		if (function < FirstNormalObjectId)
 			note_word(search, NameStr(((Form_pg_proc) GETSTRUCT(tuple))->proname));
 		else if (((Form_pg_proc) GETSTRUCT(tuple))->prosecdef)
@@ -157,14 +227,26 @@ note_node(Node *node, void *context)
 		return false;
 	if (IsA(node, Query))
 	{
-		search->found.on_user |= ((Query *) node)->rtable != NIL;
+		ListCell *cell;
+
+		foreach(cell, ((Query *) node)->rtable)
+		{
+			char *name = get_rel_name(lfirst_node(RangeTblEntry, cell)->relid);
+
+			search->found.on_user = true;
+			if (name != NULL)
+				note_name(search, name, false);
+		}
 		return query_tree_walker((Query *) node, note_node, search, 0);
 	}
 	if (IsA(node, SQLValueFunction) && exprType(node) == NAMEOID)
 		note_word(search,
 				  ((SQLValueFunction *) node)->op == SVFOP_CURRENT_SCHEMA ? "current_schema" : "user");
 	else if (IsA(node, SQLValueFunction))
+	{
 		search->found.on_formats |= exprType(node) != TIMESTAMPTZOID;
+		search->found.has_times = true;
+	}
 	else if (IsA(node, FuncExpr) &&
 			 (call->funcid == F_CURRENT_SETTING_TEXT || call->funcid == F_CURRENT_SETTING_TEXT_BOOL))
 		note_setting(search, linitial(call->args));
@@ -215,6 +297,11 @@ kluster_reliance_of(List *expressions)
 		note_body(&search, list_nth(search.definers, i));
 	search.found.on_user = on_user;
 	search.found.digest = digest_of(&search.found);
+	if (search.found.on_formats)
+		search.found.zone = with_setting(0, "TimeZone");
+	if (search.found.searched != NIL)
+		search.found.path = with_setting(0, "search_path");
+	search.found.names = kluster_digest_of_names(search.found.searched);
 	return search.found;
 }
 
@@ -227,7 +314,34 @@ kluster_relies(const KlusterReliance *reliance)
 bool
 kluster_still_holds(const KlusterReliance *reliance)
 {
+	if (reliance->on_formats && with_setting(0, "TimeZone") != reliance->zone &&
+		(reliance->has_times || reliance->is_opaque || kluster_named_objects(reliance->words).has_times))
+		return false;
+	if (reliance->searched != NIL && with_setting(0, "search_path") != reliance->path &&
+		kluster_digest_of_names(reliance->searched) != reliance->names)
+		return false;
 	return digest_of(reliance) == reliance->digest;
+}
+
+bool
+kluster_would_lose_rows(const KlusterReliance *reliance, const List *changed, CommandId command)
+{
+	bool needs_transaction = IsolationUsesXactSnapshot();
+	bool reads_changed = false;
+	KlusterNamedObjects named;
+	ListCell *cell;
+
+	if (reliance->words == NIL || !(needs_transaction || kluster_has_changes_before(command)))
+		return false;
+	named = kluster_named_objects(reliance->words);
+	if (named.has_view || reliance->is_opaque)
+		named.tables = list_concat(named.tables, changed);
+	foreach(cell, named.tables)
+	{
+		reads_changed |= list_member_oid(changed, lfirst_oid(cell));
+		needs_transaction |= kluster_is_changed_before(lfirst_oid(cell), command);
+	}
+	return reads_changed && needs_transaction;
 }
 
 void

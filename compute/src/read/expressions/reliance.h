@@ -14,10 +14,18 @@
 typedef struct KlusterReliance
 {
 	bool on_user;
-	bool on_formats;	 /* the time zone, and the other settings for conversions */
+	bool on_formats;	 /* the settings for conversions; the time zone only if times can occur */
 	bool on_any_setting; /* of the application, because a name is computed */
 	List *settings;		 /* further names */
 	uint64 digest;		 /* of their values when it was found */
+
+	List *words;	/* String nodes, from the bodies of functions */
+	List *searched; /* those of them that are looked up in the reader's search path */
+	bool is_opaque; /* a function can run queries that its words do not show */
+	bool has_times; /* apart from the objects that the words name */
+	uint64 zone;	/* digests of the time zone, ... */
+	uint64 path;	/* ... the search path ... */
+	uint64 names;	/* ... and what it has found */
 } KlusterReliance;
 
 /* In the current memory context. */
@@ -30,5 +38,8 @@ extern bool kluster_still_holds(const KlusterReliance *reliance);
 
 /* Raises an error otherwise. For results that cannot be computed again. */
 extern void kluster_require_to_hold(const KlusterReliance *reliance);
+
+/* After a change of these tables, would its functions lack the rows that a query of `command` must see (own_changes.h)? */
+extern bool kluster_would_lose_rows(const KlusterReliance *reliance, const List *changed, CommandId command);
 
 #endif

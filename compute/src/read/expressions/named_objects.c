@@ -1,0 +1,102 @@
+/*
+ * named_objects.c: looks words up in the catalogs, without locking what it finds.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "access/transam.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_inherits.h"
+#include "catalog/pg_type.h"
+#include "common/hashfn.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+#include "utils/syscache.h"
+
+#include "read/expressions/named_objects.h"
+
+bool
+kluster_may_hold_times(Oid type)
+{
+	HeapTuple tuple = SearchSysCache1(TYPEOID, ObjectIdGetDatum(type));
+	char category;
+
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	category = ((Form_pg_type) GETSTRUCT(tuple))->typcategory;
+	ReleaseSysCache(tuple);
+	return category != TYPCATEGORY_BOOLEAN && category != TYPCATEGORY_NUMERIC &&
+		   category != TYPCATEGORY_STRING && category != TYPCATEGORY_ENUM && type != UUIDOID &&
+		   type != JSONOID && type != JSONBOID;
+}
+
+static void
+note_relation(KlusterNamedObjects *named, Oid relid)
+{
+	HeapTuple tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(relid));
+	Form_pg_class form;
+
+	if (!HeapTupleIsValid(tuple))
+		return;
+	form = (Form_pg_class) GETSTRUCT(tuple);
+	named->tables = list_concat(named->tables, form->relhassubclass ? find_all_inheritors(relid, NoLock, NULL)
+																	: list_make1_oid(relid));
+	named->has_view |= form->relkind == RELKIND_VIEW && relid >= FirstNormalObjectId;
+	named->has_times |= form->relkind == RELKIND_VIEW || form->relrowsecurity;
+	for (AttrNumber column = 1; column <= form->relnatts && !named->has_times; column++)
+		named->has_times = kluster_may_hold_times(get_atttype(relid, column));
+	ReleaseSysCache(tuple);
+}
+
+/* Each table has a type of its name. */
+KlusterNamedObjects
+kluster_named_objects(const List *words)
+{
+	KlusterNamedObjects named = {NIL};
+	Relation catalog = table_open(TypeRelationId, AccessShareLock);
+	const ListCell *cell;
+
+	foreach(cell, words)
+	{
+		ScanKeyData key;
+		SysScanDesc scan;
+		HeapTuple tuple;
+
+		ScanKeyInit(&key, Anum_pg_type_typname, BTEqualStrategyNumber, F_NAMEEQ,
+					CStringGetDatum(strVal(lfirst(cell))));
+		scan = systable_beginscan(catalog, TypeNameNspIndexId, true, NULL, 1, &key);
+		while (HeapTupleIsValid(tuple = systable_getnext(scan)))
+		{
+			Form_pg_type type = (Form_pg_type) GETSTRUCT(tuple);
+
+			if (OidIsValid(type->typrelid))
+				note_relation(&named, type->typrelid);
+			else
+				named.has_times |= kluster_may_hold_times(type->oid);
+		}
+		systable_endscan(scan);
+	}
+	table_close(catalog, AccessShareLock);
+	return named;
+}
+
+uint64
+kluster_digest_of_names(const List *words)
+{
+	uint64 digest = 0;
+	const ListCell *cell;
+
+	foreach(cell, words)
+	{
+		FuncCandidateList function =
+			FuncnameGetCandidates(list_make1(lfirst(cell)), -1, NIL, false, false, false, true);
+
+		digest += hash_bytes_uint32_extended(RelnameGetRelid(strVal(lfirst(cell))), 0);
+		for (; function != NULL; function = function->next)
+			digest += hash_bytes_uint32_extended(function->oid, 0);
+	}
+	return digest;
+}
