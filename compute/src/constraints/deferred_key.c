@@ -315,6 +315,55 @@ kluster_refuse_with_pending(Oid relid, const char *command)
 	}
 }
 
+static bool
+reaches_partitions(const Node *statement)
+{
+	const ListCell *cell;
+
+	if (IsA(statement, IndexStmt))
+		return ((const IndexStmt *) statement)->relation->inh;
+	foreach(cell, ((const AlterTableStmt *) statement)->cmds)
+		switch (lfirst_node(AlterTableCmd, cell)->subtype)
+		{
+			case AT_AddColumn:
+			case AT_AlterColumnType:
+			case AT_ColumnDefault:
+			case AT_DropColumn:
+			case AT_SetStatistics:
+			case AT_SetStorage:
+				return ((const AlterTableStmt *) statement)->relation->inh;
+			default:
+				break;
+		}
+	return false;
+}
+
+static void
+refuse_for_table(Oid relid, bool recurses, const char *command)
+{
+	bool with_parts =
+		kluster_is_distributed(relid) || (recurses && get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE);
+	ListCell *cell;
+
+	foreach(cell, with_parts ? find_all_inheritors(relid, NoLock, NULL) : list_make1_oid(relid))
+		kluster_refuse_with_pending(lfirst_oid(cell), command);
+}
+
+/* The checks for deleted rows would end with the key. */
+static void
+refuse_for_referenced(Oid constraint)
+{
+	HeapTuple tuple = SearchSysCache1(CONSTROID, ObjectIdGetDatum(constraint));
+	Oid referenced;
+
+	if (!HeapTupleIsValid(tuple))
+		return;
+	referenced = ((Form_pg_constraint) GETSTRUCT(tuple))->confrelid;
+	ReleaseSysCache(tuple);
+	if (OidIsValid(referenced))
+		refuse_for_table(referenced, false, "ALTER TABLE");
+}
+
 void
 kluster_refuse_ddl_with_pending(const Node *statement)
 {
@@ -329,9 +378,11 @@ kluster_refuse_ddl_with_pending(const Node *statement)
 							 NoLock, true);
 	if (!OidIsValid(relid))
 		return;
-	foreach(cell,
-			kluster_is_distributed(relid) ? find_all_inheritors(relid, NoLock, NULL) : list_make1_oid(relid))
-		kluster_refuse_with_pending(lfirst_oid(cell), alters ? "ALTER TABLE" : "CREATE INDEX");
+	refuse_for_table(relid, reaches_partitions(statement), alters ? "ALTER TABLE" : "CREATE INDEX");
+	foreach(cell, alters ? ((const AlterTableStmt *) statement)->cmds : NIL)
+		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_DropConstraint)
+			refuse_for_referenced(
+				get_relation_constraint_oid(relid, lfirst_node(AlterTableCmd, cell)->name, true));
 }
 
 static int

@@ -45,7 +45,7 @@ extern bool kluster_may_have_put_off(void);
 /* Raises PostgreSQL's error if a check or a trigger for changed rows of this table waits for the commit. */
 extern void kluster_refuse_with_pending(Oid relid, const char *command);
 
-/* The same for the table of ALTER TABLE or CREATE INDEX. */
+/* The same for the table of ALTER TABLE or CREATE INDEX, and for that to which a dropped foreign key refers. */
 extern void kluster_refuse_ddl_with_pending(const Node *statement);
 
 /* Checks the values at the commit or at the end of the statement, depending on the foreign key; at once without `estate`. */

@@ -250,6 +250,18 @@ act_alone(KlusterKeyLog *log)
 		kluster_check_lost(log->reference, &change.key);
 }
 
+static void
+check_new_value(KlusterKeyLog *log)
+{
+	KlusterReferenceCheck *check = kluster_begin_reference_check(log->reference, 1, log->statement->estate);
+	KlusterKeyChange change = next_change(log);
+
+	log->taken++;
+	log->checked++;
+	kluster_check_reference(check, &change.key);
+	kluster_end_reference_check(check);
+}
+
 void
 kluster_pass_change(KlusterKeyLog *log)
 {
@@ -258,6 +270,11 @@ kluster_pass_change(KlusterKeyLog *log)
 
 	if (log->passed++ < log->taken)
 		return;
+	if (!log->reference->at_referenced)
+	{
+		check_new_value(log);
+		return;
+	}
 	if (log->taken >= log->awaited)
 		await_changes(log);
 	if (log->count - log->taken >= KLUSTER_FEWEST_VALUES && only_checks(action) && !is_deferred(key, action))

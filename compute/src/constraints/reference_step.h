@@ -55,7 +55,7 @@ typedef struct KlusterKeyLogs
 	bool has_unchecked; /* one of the changes was sent without MySQL's checks */
 	MemoryContextCallback forget;
 
-	List *queue;			/* the log of each change of a referenced row, in the order of these changes */
+	List *queue;			/* the log of each change that has a turn, in the order of these changes */
 	int passed;				/* of the queue */
 	List *turns;			/* the number of changes in each; 0 marks where those of the next level begin */
 	int taken;				/* of the turns */
@@ -68,7 +68,7 @@ typedef struct KlusterKeyLogs
 
 extern void kluster_store_change(KlusterKeyLog *log, const KlusterKeyChange *change);
 
-/* Runs the action or the check for the next change of a referenced row, unless it has gone with an earlier one. */
+/* Runs the action or the check for the next change, unless it has gone with an earlier one. */
 extern void kluster_pass_change(KlusterKeyLog *log);
 
 /* Checks what was not checked in its turn, and empties the log. */

@@ -38,6 +38,17 @@ add_turn(KlusterKeyLogs *statement, int changes)
 		ExecASTruncateTriggers(statement->estate, statement->carrier);
 }
 
+/* New values are checked together after the last turn, unless the triggers of their own rows would run before that. */
+static bool
+needs_turn(const KlusterKeyLog *log)
+{
+	const KlusterForeignKeyEntry *key = log->reference->key;
+
+	return log->reference->at_referenced ||
+		   (log->meets_triggers && log->statement->queue != NIL && log->statement->acting == NULL &&
+			!(key->deferrable && kluster_is_deferred_now(key->constraint, key->deferred)));
+}
+
 void
 kluster_append_change(KlusterKeyLog *log, const KlusterKeyChange *change)
 {
@@ -45,7 +56,7 @@ kluster_append_change(KlusterKeyLog *log, const KlusterKeyChange *change)
 	MemoryContext caller;
 
 	kluster_store_change(log, change);
-	if (!log->reference->at_referenced)
+	if (!needs_turn(log))
 		return;
 	caller = MemoryContextSwitchTo(log->context);
 	statement->queue = lappend(statement->queue, log);

@@ -148,8 +148,8 @@ read_values(KlusterConnection *connection, const KlusterChangeText *change, Klus
 
 /* Mappers assign all columns of a row, also those that keep their values. Locks the rows. */
 static bool
-keeps_referenced_values(KlusterConnection *connection, const KlusterChangeText *change,
-						const KlusterForeignKey *key)
+keeps_values(KlusterConnection *connection, const KlusterChangeText *change, const KlusterForeignKey *key,
+			 bool at_referenced)
 {
 	StringInfoData sql;
 
@@ -157,7 +157,8 @@ keeps_referenced_values(KlusterConnection *connection, const KlusterChangeText *
 	appendStringInfoString(&sql, "SELECT COALESCE(MIN(TRUE");
 	for (int i = 0; i < key->count; i++)
 	{
-		char *name = kluster_column_name(key->referenced, key->referenced_columns[i]);
+		char *name = at_referenced ? kluster_column_name(key->referenced, key->referenced_columns[i])
+								   : kluster_column_name(key->relid, key->columns[i]);
 		const char *value = kluster_assigned_value(change, name);
 
 		if (value != NULL)
@@ -191,7 +192,7 @@ concerned_keys(KlusterConnection *connection, Oid relid, const KlusterChangeText
 			continue;
 		if ((change->deletes ? key->on_delete : key->on_update) == FKCONSTR_ACTION_NOACTION)
 			concerned = lappend(concerned, no_values(key, true));
-		else if (change->deletes || !keeps_referenced_values(connection, change, key))
+		else if (change->deletes || !keeps_values(connection, change, key, true))
 			return NIL;
 	}
 	return concerned;
@@ -234,6 +235,15 @@ kluster_without_checks(const KlusterChange *change, KlusterConnection *connectio
 	unchecked->has_locked = text != NULL;
 	foreach(cell, text == NULL ? NIL : values)
 		unchecked->rows = read_values(connection, text, lfirst(cell));
+	/* PostgreSQL defers no check for a key that keeps its values, and a pending one would refuse DDL. */
+	foreach(cell, text == NULL || text->deletes || list_length(values) == 1 ? NIL : values)
+	{
+		KlusterKeyValues *read = lfirst(cell);
+
+		if (read->count > 0 && read->key->deferrable &&
+			keeps_values(connection, text, read->key, read->deleted))
+			read->count = 0;
+	}
 	return unchecked;
 }
 

@@ -135,3 +135,38 @@ B: delete from u
 truncate u; select * from u; commit
 K: set kluster.small_table_rows = 0
 begin isolation level serializable; select * from t; truncate t; insert into t values (9); select * from t; commit
+
+-- case: alter-partitioned-with-pending-trigger
+create table t(id int primary key, v int) partition by range (id); create table t1 partition of t for values from (0) to (10)
+create function f() returns trigger language plpgsql as $$ begin return null; end $$
+create constraint trigger f after insert on t1 initially deferred for each row execute function f()
+begin; insert into t values (1, 1)
+alter table t alter v set default 5
+commit
+select * from t
+
+-- case: pending-check-for-unchanged-key
+create table p(id int primary key); create table c(id int primary key, a int constraint fa references p initially deferred, b int constraint fb references p initially deferred); insert into p values (1); insert into c values (1, 1, 1)
+begin; update c set a = 2, b = 1 where id = 1; insert into p values (2)
+set constraints fa immediate; alter table c drop constraint fa
+commit
+select * from c
+
+-- case: trigger-repairs-violation-of-outer-statement
+create table o(id int primary key); create table p(id int primary key, o int references o); create table c(id int primary key, p int references p on update cascade)
+insert into o values (1); insert into p values (1, 1), (2, 1); insert into c values (1, 1), (2, 2)
+create function f() returns trigger language plpgsql as $$ begin insert into o values (new.o) on conflict do nothing; return null; end $$; create trigger f after update on p for each row execute function f()
+update p set id = id + 10, o = 9
+select * from p order by id
+create or replace function f() returns trigger language plpgsql as $$ begin insert into o values (new.o + 1) on conflict do nothing; return null; end $$; insert into o values (5)
+update p set id = id + 10, o = id + 4
+select * from c join p on p.id = c.p order by 1
+
+-- case: drop-key-with-pending-delete
+create table p(id int primary key); create table c(id int primary key, p int); create index on c(p)
+K: alter table p set (distribute_by = id, partitions = 2)
+alter table c add constraint fk foreign key (p) references p initially deferred; insert into p values (1); insert into c values (1, 1)
+begin; delete from p
+alter table c drop constraint fk
+commit
+select * from p
