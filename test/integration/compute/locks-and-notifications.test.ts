@@ -326,6 +326,15 @@ describe('a notification', () => {
     await expect.poll(() => heard, patiently).toEqual(['next']);
   });
 
+  it('from the trigger of tcn reaches the other compute node', async () => {
+    const [a, b] = await both();
+    const heard = await heardOn(b, 'tcn');
+    await a.query(`CREATE EXTENSION tcn; CREATE TABLE told (id int PRIMARY KEY);
+      CREATE TRIGGER tell AFTER INSERT ON told FOR EACH ROW EXECUTE FUNCTION triggered_change_notification()`);
+    await a.query('INSERT INTO told VALUES (1)');
+    await expect.poll(() => heard, patiently).toEqual([`"told",I,"id"='1'`]);
+  });
+
   it('comes in the order of the commits, and after their rows', async () => {
     const [senders, listeners] = [[...(await both()), ...(await both())], await both()];
     const lists = await Promise.all(listeners.map((session) => heardOn(session, 'counted')));
