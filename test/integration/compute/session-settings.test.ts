@@ -239,7 +239,7 @@ test('partitions go elsewhere when the shard of their table was deleted', async 
   const dumping = await node.session();
   await dumping.query("SET application_name = 'pg_dump'; SET kluster.show_foreign_tables = on");
   const dumped = "SELECT c.reloptions FROM pg_class c WHERE relname IN ('orphan', 'pa') ORDER BY relname";
-  expect((await dumping.query(dumped)).rows).toEqual([{ reloptions: [] }, { reloptions: ['shard=1'] }]);
+  expect((await dumping.query(dumped)).rows).toEqual([{ reloptions: null }, { reloptions: ['shard=1'] }]);
 });
 
 test('a compute node that is added later applies all of this', async () => {
