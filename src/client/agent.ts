@@ -32,7 +32,7 @@ import { errorText, isErrorName, KlusterError } from '../core/errors/kluster-err
 import type { InstanceId } from '../core/ids.ts';
 import { isJsonObject, type Json, type JsonObject } from '../core/json.ts';
 import { colonAddress, type AgentPlace, type CpuLimit, type HostPort } from '../core/model.ts';
-import { seal, unseal, type SealPurpose } from '../trust/core/seal.ts';
+import { seal, unseal, type ExchangedPurpose, type SealPurpose } from '../trust/core/seal.ts';
 import type { MachineIdentity, SignedCertificate } from '../trust/core/server-certificates.ts';
 import { tablePass, type TablePass } from '../trust/core/table-pass.ts';
 import { AgentConnection, type AgentClientOptions } from './agent-connection.ts';
@@ -98,7 +98,7 @@ export class AgentClient {
   }
 
   /** Decrypts a part of an answer. */
-  unseal(purpose: SealPurpose, sealed: string): string {
+  unseal(purpose: ExchangedPurpose, sealed: string): string {
     return unseal(this.#connection.shared, purpose, sealed);
   }
 
@@ -280,10 +280,7 @@ export class AgentClient {
       { method: 'POST', path, body: { application }, deadlineMs: snapshotDeadlineMs },
       options,
     );
-    return Value.Parse(
-      DefinitionSnapshot,
-      JSON.parse(unseal(this.#connection.shared, 'definitions', sealed)),
-    );
+    return Value.Parse(DefinitionSnapshot, JSON.parse(this.unseal('definitions', sealed)));
   }
 
   /** Lets a pooler replace its connections to the compute node. */

@@ -1,17 +1,5 @@
 import { isJsonObject, type Json } from '../../core/json.ts';
-import { seal, unseal, type SealPurpose } from './seal.ts';
-
-/** Of everything that managers and agents send to each other. */
-const purposes: readonly SealPurpose[] = [
-  'agent-accounts',
-  'backup-key',
-  'figure-readers',
-  'import-source',
-  'machine-certificate',
-  'operation-passwords',
-  'table-pass',
-  'vault-address',
-];
+import { exchangedPurposes, seal, unseal, type SealPurpose } from './seal.ts';
 
 /**
  * Encrypts all `sealed…` fields of a request again, for a reader with the secret `to`. Fields that `from` does not
@@ -31,7 +19,7 @@ export function resealed(value: Json, from: string, to: string): Json {
 
 /** The same for one text. */
 export function resealedText(sealed: string, from: string, to: string): string {
-  for (const purpose of purposes) {
+  for (const purpose of exchangedPurposes) {
     const text = opened(from, purpose, sealed);
     if (text !== null) return seal(to, purpose, text);
   }

@@ -5,26 +5,32 @@ import { createCipheriv, createDecipheriv, createHmac, hkdfSync, randomBytes, ra
  * separate key for each purpose, so a text cannot be decrypted for another purpose.
  */
 export type SealPurpose =
-  | 'agent-accounts'
   | 'alarm-address'
   | 'authority-key'
-  | 'backup-key'
   | 'browser-session'
   | 'catalog-credentials'
-  | 'definitions'
-  | 'figure-readers'
-  | 'import-source'
   | 'job-parameters'
   | 'join-answer'
-  | 'machine-certificate'
   | 'machine-keys'
   | 'machine-secret'
   | 'managers-authority'
   | 'metadata-accounts'
-  | 'operation-passwords'
   | 'pair-keys'
-  | 'table-pass'
-  | 'vault-address';
+  | ExchangedPurpose;
+
+/** Of everything that managers and agents send to each other. It is encrypted again after a change of their secret. */
+export const exchangedPurposes = [
+  'agent-accounts',
+  'backup-key',
+  'definitions',
+  'figure-readers',
+  'import-source',
+  'machine-certificate',
+  'operation-passwords',
+  'table-pass',
+  'vault-address',
+] as const;
+export type ExchangedPurpose = (typeof exchangedPurposes)[number];
 
 const ivBytes = 12;
 const tagBytes = 16;

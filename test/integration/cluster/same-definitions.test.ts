@@ -98,6 +98,10 @@ test('the doctor names an object that only one compute node has', async () => {
 });
 
 test('a node that cannot apply a statement is made anew from a snapshot, with an alarm and its settings', async () => {
+  // The agent then stores secrets with another key than the one of its answers.
+  await installation.done('rotate_secrets', {});
+  await probe.close();
+  probe = await CatalogProbe.open(installation.home);
   await run(1, "ALTER SYSTEM SET work_mem = '7MB'");
   await run(0, 'CREATE TABLE obstacle AS SELECT 1 AS a');
   await expectRepaired(1);
