@@ -1,5 +1,5 @@
 import { newestSnapshot, storeSnapshot } from '../../catalog/logs/definition-snapshots.ts';
-import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
+import { errorText } from '../../core/errors/kluster-error.ts';
 import type { ClusterId } from '../../core/ids.ts';
 import type { ComputeNode } from '../../core/model.ts';
 import { withPostgres } from '../../engines/postgres/connection.ts';
@@ -60,7 +60,7 @@ export async function refreshSnapshot(
   if (first === undefined || (!isUrgent && (await cluster.lastEntry()) - stored < entriesWorthSnapshot))
     return;
   const noted = async (error: unknown): Promise<false> => {
-    if (!(error instanceof KlusterError) || signal.aborted) throw error;
+    if (signal.aborted) throw error;
     await context.note(`no new snapshot of the definitions was taken: ${errorText(error)}`);
     return false;
   };
