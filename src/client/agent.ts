@@ -32,7 +32,7 @@ import { errorText, isErrorName, KlusterError } from '../core/errors/kluster-err
 import type { InstanceId } from '../core/ids.ts';
 import { isJsonObject, type Json, type JsonObject } from '../core/json.ts';
 import { colonAddress, type AgentPlace, type CpuLimit, type HostPort } from '../core/model.ts';
-import { seal, unseal, type ExchangedPurpose, type SealPurpose } from '../trust/core/seal.ts';
+import { seal, unseal, type ExchangedPurpose } from '../trust/core/seal.ts';
 import type { MachineIdentity, SignedCertificate } from '../trust/core/server-certificates.ts';
 import { tablePass, type TablePass } from '../trust/core/table-pass.ts';
 import { AgentConnection, type AgentClientOptions } from './agent-connection.ts';
@@ -88,7 +88,7 @@ export class AgentClient {
   }
 
   /** Encrypts a part of a request, so that only this agent and the managers can read it. */
-  seal(purpose: SealPurpose, plaintext: string): string {
+  seal(purpose: ExchangedPurpose, plaintext: string): string {
     return seal(this.#connection.shared, purpose, plaintext);
   }
 
