@@ -34,7 +34,9 @@ typedef struct KlusterTable
 	uint32 shard; /* KLUSTER_ALL_SHARDS: mirrored */
 	char *database;
 	char *table;
-	char *row_column; /* NULL: none */
+	char *row_column;  /* NULL: none */
+	bool has_stamps;   /* both columns of row_stamps.h ... */
+	bool has_key_lock; /* ... and also its index */
 } KlusterTable;
 
 /*

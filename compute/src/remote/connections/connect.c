@@ -31,21 +31,21 @@
  * To push a condition into a derived table, MySQL prints expressions with backslashes and parses them again, which changes literals.
  * A shard waits to write while the client of a cursor pauses, so this may take as long as an idle session.
  */
-#define SESSION_SETTINGS                                                                                       \
-	"SET SESSION time_zone = '+00:00', sql_mode = '" KLUSTER_STRICT_MODE "',"                                  \
-	" transaction_isolation = 'READ-COMMITTED', autocommit = 1,"                                               \
-	" completion_type = 'NO_CHAIN', optimizer_switch = 'derived_condition_pushdown=off',"                      \
-	" sql_select_limit = 18446744073709551615, max_join_size = 18446744073709551615,"                          \
-	" sql_big_selects = 1, sql_safe_updates = 0, sql_auto_is_null = 0, max_execution_time = 0,"                \
-	" foreign_key_checks = 1, unique_checks = 1, auto_increment_increment = 1, auto_increment_offset = 1,"     \
-	" div_precision_increment = 4, windowing_use_high_precision = 1, default_week_format = 0,"                 \
-	" lc_messages = 'en_US', lc_time_names = 'en_US', sql_quote_show_create = 1, old_alter_table = 0,"         \
-	" default_storage_engine = 'InnoDB', default_tmp_storage_engine = 'InnoDB',"                               \
-	" group_concat_max_len = 16777216, max_sort_length = CAST(GREATEST(@@max_sort_length, 1024) AS UNSIGNED)," \
-	" cte_max_recursion_depth = CAST(GREATEST(@@cte_max_recursion_depth, 1000) AS UNSIGNED),"                  \
-	" wait_timeout = CAST(GREATEST(@@wait_timeout, 28800) AS UNSIGNED),"                                       \
-	" net_read_timeout = CAST(GREATEST(@@net_read_timeout, 30) AS UNSIGNED),"                                  \
-	" net_write_timeout = CAST(GREATEST(@@net_write_timeout, 28800) AS UNSIGNED);"                             \
+#define SESSION_SETTINGS                                                                                           \
+	"SET SESSION time_zone = '+00:00', sql_mode = '" KLUSTER_STRICT_MODE "',"                                      \
+	" transaction_isolation = 'READ-COMMITTED', autocommit = 1,"                                                   \
+	" completion_type = 'NO_CHAIN', optimizer_switch = 'derived_condition_pushdown=off,use_invisible_indexes=on'," \
+	" sql_select_limit = 18446744073709551615, max_join_size = 18446744073709551615,"                              \
+	" sql_big_selects = 1, sql_safe_updates = 0, sql_auto_is_null = 0, max_execution_time = 0,"                    \
+	" foreign_key_checks = 1, unique_checks = 1, auto_increment_increment = 1, auto_increment_offset = 1,"         \
+	" div_precision_increment = 4, windowing_use_high_precision = 1, default_week_format = 0,"                     \
+	" lc_messages = 'en_US', lc_time_names = 'en_US', sql_quote_show_create = 1, old_alter_table = 0,"             \
+	" default_storage_engine = 'InnoDB', default_tmp_storage_engine = 'InnoDB',"                                   \
+	" group_concat_max_len = 16777216, max_sort_length = CAST(GREATEST(@@max_sort_length, 1024) AS UNSIGNED),"     \
+	" cte_max_recursion_depth = CAST(GREATEST(@@cte_max_recursion_depth, 1000) AS UNSIGNED),"                      \
+	" wait_timeout = CAST(GREATEST(@@wait_timeout, 28800) AS UNSIGNED),"                                           \
+	" net_read_timeout = CAST(GREATEST(@@net_read_timeout, 30) AS UNSIGNED),"                                      \
+	" net_write_timeout = CAST(GREATEST(@@net_write_timeout, 28800) AS UNSIGNED);"                                 \
 	" SET NAMES utf8mb4 COLLATE utf8mb4_0900_bin"
 
 /* The prepared statements of one connection. A quarter of those that the server allows is left to other programs. */
