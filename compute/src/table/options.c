@@ -21,6 +21,7 @@
 #include "miscadmin.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
@@ -37,19 +38,13 @@ typedef struct Option
 } Option;
 
 static const Option options[] = {
-	{"shard", ForeignTableRelationId},
-	{"remote_database", ForeignTableRelationId},
-	{"remote_table", ForeignTableRelationId},
-	{"row_column", ForeignTableRelationId},
-	{"managed", ForeignTableRelationId},
-	{"remote_column", AttributeRelationId},
-	{"key", AttributeRelationId},
-	{KLUSTER_OVERFLOW, AttributeRelationId},
-	{KLUSTER_OVERFLOW_COLUMN, AttributeRelationId},
-	{"refuses", ForeignServerRelationId},
-	{"pass", ForeignServerRelationId},
-	{"reason", ForeignServerRelationId},
-	{"hint", ForeignServerRelationId},
+	{"shard", ForeignTableRelationId},		  {"remote_database", ForeignTableRelationId},
+	{"remote_table", ForeignTableRelationId}, {"row_column", ForeignTableRelationId},
+	{"managed", ForeignTableRelationId},	  {KLUSTER_STAMPS, ForeignTableRelationId},
+	{"remote_column", AttributeRelationId},	  {"key", AttributeRelationId},
+	{KLUSTER_OVERFLOW, AttributeRelationId},  {KLUSTER_OVERFLOW_COLUMN, AttributeRelationId},
+	{"refuses", ForeignServerRelationId},	  {"pass", ForeignServerRelationId},
+	{"reason", ForeignServerRelationId},	  {"hint", ForeignServerRelationId},
 };
 
 static void
@@ -174,6 +169,7 @@ kluster_table(Oid relation)
 	ForeignTable *foreign = GetForeignTable(relation);
 	KlusterTable *table = palloc0(sizeof(KlusterTable));
 	char *shard = option_text(foreign->options, "shard");
+	const char *stamps = option_text(foreign->options, KLUSTER_STAMPS);
 
 	if (shard == NULL || !parse_shard(shard, &table->shard))
 		ereport(ERROR, (errcode(ERRCODE_FDW_OPTION_NAME_NOT_FOUND),
@@ -192,6 +188,8 @@ kluster_table(Oid relation)
 	if (table->row_column == NULL && table->shard != KLUSTER_ALL_SHARDS && kluster_is_managed(relation) &&
 		!has_primary_key(relation))
 		table->row_column = KLUSTER_ROW_ID;
+	table->has_stamps = stamps != NULL && atoi(stamps) != KLUSTER_NO_STAMPS;
+	table->has_key_lock = stamps != NULL && atoi(stamps) == KLUSTER_INDEXED_STAMPS;
 	return table;
 }
 
@@ -229,6 +227,37 @@ kluster_set_column_option(Oid relation, AttrNumber attribute, const char *name, 
 	tuple = heap_modify_tuple_by_cols(tuple, RelationGetDescr(catalog), 1, &column, &value, &is_null);
 	CatalogTupleUpdate(catalog, &tuple->t_self, tuple);
 	table_close(catalog, RowExclusiveLock);
+	CommandCounterIncrement();
+}
+
+void
+kluster_set_table_option(Oid relation, const char *name, const char *text)
+{
+	Relation catalog = table_open(ForeignTableRelationId, RowExclusiveLock);
+	List *present = GetForeignTable(relation)->options;
+	int column = Anum_pg_foreign_table_ftoptions;
+	ArrayBuildState *all = NULL;
+	bool is_null = false;
+	Datum value;
+	HeapTuple row;
+	ListCell *cell;
+
+	foreach(cell, present)
+	{
+		DefElem *option = lfirst_node(DefElem, cell);
+		const char *kept = strcmp(option->defname, name) == 0 ? text : defGetString(option);
+
+		if (kept != NULL)
+			all = add_option(all, option->defname, kept);
+	}
+	if (text != NULL && option_text(present, name) == NULL)
+		all = add_option(all, name, text);
+	value = makeArrayResult(all, CurrentMemoryContext);
+	row = heap_modify_tuple_by_cols(SearchSysCacheCopy1(FOREIGNTABLEREL, ObjectIdGetDatum(relation)),
+									RelationGetDescr(catalog), 1, &column, &value, &is_null);
+	CatalogTupleUpdate(catalog, &row->t_self, row);
+	table_close(catalog, RowExclusiveLock);
+	CacheInvalidateRelcacheByRelid(relation);
 	CommandCounterIncrement();
 }
 

@@ -8,6 +8,7 @@
  *                          that identifies rows, for a table without primary key
  *         managed 'true'   the table in MySQL was made by CREATE TABLE, and is
  *                          changed and dropped with it
+ *         stamps           which hidden parts it has for row locks (row_stamps.h)
  * Column: remote_column    its MySQL column; default: its name
  *         key 'true'       it belongs to the primary key
  *         overflow, overflow_column   where its long values are (keys/overflow.h)
@@ -53,6 +54,9 @@ extern char *kluster_column_option(Oid relation, AttrNumber attribute, const cha
 
 /* Changes only the catalogs of this compute node. `text`: NULL removes the option. */
 extern void kluster_set_column_option(Oid relation, AttrNumber attribute, const char *name, const char *text);
+
+/* The same for an option of the table. */
+extern void kluster_set_table_option(Oid relation, const char *name, const char *text);
 
 /* The name of a column in MySQL. */
 extern char *kluster_column_name(Oid relation, AttrNumber attribute);

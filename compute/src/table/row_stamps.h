@@ -15,4 +15,15 @@
 /* A unique, invisible index on the birth and the primary key. The lock of its entry protects the keys of a row. */
 #define KLUSTER_KEY_LOCK "kluster_key_lock"
 
+/* What a table has of them; in ascending order. */
+typedef enum KlusterStamps
+{
+	KLUSTER_NO_STAMPS,
+	KLUSTER_PLAIN_STAMPS, /* only the columns */
+	KLUSTER_INDEXED_STAMPS
+} KlusterStamps;
+
+/* The table option with this number, unless it is 0. Dumps do not show it. definitions/tables/ddl_stamps.h decides it. */
+#define KLUSTER_STAMPS "stamps"
+
 #endif

@@ -9,6 +9,7 @@
 
 #include "base/assertion.h"
 #include "base/quote.h"
+#include "table/keys/key_lock.h"
 #include "table/keys/key_size.h"
 #include "table/keys/overflow.h"
 #include "table/keys/shape_key.h"
@@ -27,6 +28,8 @@
 /* The kinds of clauses, in the order of their steps. */
 typedef enum Stage
 {
+	DROP_KEY_LOCK,
+	DROP_STAMPS,
 	DROP_KEYS,
 	WIDEN_COLUMNS,
 	RENAME_COLUMNS,
@@ -34,6 +37,8 @@ typedef enum Stage
 	ADD_KEYS,
 	RENAME_FOR_LAYERS,
 	ADD_LAYERS,
+	ADD_STAMPS,
+	ADD_KEY_LOCK,
 	STAGES
 } Stage;
 
@@ -59,7 +64,7 @@ typedef struct Change
 static Clauses *
 clauses_of(Change *change, Stage stage)
 {
-	return &change->stages[change->is_one_step && stage < RENAME_FOR_LAYERS ? 0 : stage];
+	return &change->stages[change->is_one_step && stage < RENAME_FOR_LAYERS ? DROP_KEYS : stage];
 }
 
 /* Begins the next clause with `words`. */
@@ -507,6 +512,34 @@ compare_hidden_key(Change *change)
 	clause(had ? &clauses->back : &clauses->now, "ADD COLUMN " KLUSTER_ROW_ID_TEXT);
 }
 
+/* In steps of their own, so that they are in the way of no other clause, and no duplicate is reported for their index. */
+static void
+compare_stamps(Change *change)
+{
+	bool had = change->before->stamps != KLUSTER_NO_STAMPS;
+	Clauses *columns = &change->stages[had ? DROP_STAMPS : ADD_STAMPS];
+
+	if (kluster_keeps_key_lock(change->before, change->after))
+		return;
+	if (change->before->stamps == KLUSTER_INDEXED_STAMPS)
+	{
+		named_clause(&change->stages[DROP_KEY_LOCK].now, "DROP INDEX ", KLUSTER_KEY_LOCK);
+		appendStringInfo(&change->stages[DROP_KEY_LOCK].back, "ADD %s",
+						 kluster_key_lock_text(change->before));
+	}
+	if (change->after->stamps == KLUSTER_INDEXED_STAMPS)
+	{
+		appendStringInfo(&change->stages[ADD_KEY_LOCK].now, "ADD %s", kluster_key_lock_text(change->after));
+		named_clause(&change->stages[ADD_KEY_LOCK].back, "DROP INDEX ", KLUSTER_KEY_LOCK);
+	}
+	if (had == (change->after->stamps != KLUSTER_NO_STAMPS))
+		return;
+	clause(had ? &columns->now : &columns->back,
+		   "DROP COLUMN " KLUSTER_BIRTH ", DROP COLUMN " KLUSTER_ROW_VERSION);
+	clause(had ? &columns->back : &columns->now,
+		   "ADD COLUMN " KLUSTER_BIRTH_TEXT ", ADD COLUMN " KLUSTER_ROW_VERSION_TEXT);
+}
+
 /* Foreign keys */
 
 /* Adds a foreign key with its own index, if it needs one. */
@@ -653,6 +686,7 @@ kluster_shape_change(const KlusterTableShape *before, const KlusterTableShape *a
 	compare_foreign_keys(&change);
 	compare_keys(&change);
 	compare_hidden_key(&change);
+	compare_stamps(&change);
 	compare_columns(&change);
 	compare_overflows(&change);
 	compare_emptiness(&change);
@@ -664,9 +698,9 @@ kluster_shape_change(const KlusterTableShape *before, const KlusterTableShape *a
 			continue;
 		step = palloc(sizeof(KlusterShapeStep));
 		step->now = change.stages[i].now.data;
-		step->adds_key = i == ADD_KEYS;
-		step->changes_row =
-			i == ADD_COLUMNS || i == ADD_LAYERS || (i == RENAME_COLUMNS && change.at_commit.len > 0);
+		step->adds_key = i == ADD_KEYS || i == ADD_KEY_LOCK;
+		step->changes_row = i == ADD_COLUMNS || i == ADD_LAYERS || i == ADD_STAMPS || i == DROP_STAMPS ||
+							(i == RENAME_COLUMNS && change.at_commit.len > 0);
 		step->then = text_or_null(&change.stages[i].then);
 		step->back = text_or_null(&change.stages[i].back);
 		result.steps = lappend(result.steps, step);

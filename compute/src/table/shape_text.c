@@ -9,6 +9,7 @@
 #include "lib/stringinfo.h"
 
 #include "base/quote.h"
+#include "table/keys/key_lock.h"
 #include "table/keys/key_size.h"
 #include "table/keys/overflow.h"
 #include "table/layer.h"
@@ -206,6 +207,8 @@ kluster_create_table_text(const KlusterTableShape *shape, const char *mark)
 	if (shape->column_count == 0)
 		appendStringInfoString(&out, ", " KLUSTER_NO_COLUMN_TEXT);
 	append_for_index_columns(&out, shape, kluster_append_index_column);
+	if (shape->stamps != KLUSTER_NO_STAMPS)
+		appendStringInfoString(&out, ", " KLUSTER_BIRTH_TEXT ", " KLUSTER_ROW_VERSION_TEXT);
 	for (int i = 0; i < shape->key_count; i++)
 	{
 		appendStringInfoString(&out, separator);
@@ -213,6 +216,8 @@ kluster_create_table_text(const KlusterTableShape *shape, const char *mark)
 		separator = ", ";
 	}
 	append_for_index_columns(&out, shape, kluster_append_index_column_key);
+	if (shape->stamps == KLUSTER_INDEXED_STAMPS)
+		appendStringInfo(&out, ", %s", kluster_key_lock_text(shape));
 	for (int i = 0; i < shape->foreign_key_count; i++)
 	{
 		appendStringInfoString(&out, separator);

@@ -21,6 +21,8 @@ extern char *kluster_create_table_text(const KlusterTableShape *shape, const cha
 #define KLUSTER_ROW_ID_TEXT \
 	"`" KLUSTER_ROW_ID "` BIGINT UNSIGNED NOT NULL AUTO_INCREMENT INVISIBLE PRIMARY KEY"
 #define KLUSTER_NO_COLUMN_TEXT "`" KLUSTER_NO_COLUMN "` TINYINT NULL"
+#define KLUSTER_BIRTH_TEXT "`" KLUSTER_BIRTH "` " KLUSTER_BIRTH_TYPE
+#define KLUSTER_ROW_VERSION_TEXT "`" KLUSTER_ROW_VERSION "` " KLUSTER_ROW_VERSION_TYPE
 
 extern void kluster_append_column_definition(StringInfo out, const KlusterColumnShape *column, bool not_null);
 extern void

@@ -156,6 +156,7 @@ kluster_read_place(Oid relid)
 	const char *shard = table_option(relid, "shard");
 	const char *database = table_option(relid, "remote_database");
 	const char *table = table_option(relid, "remote_table");
+	const char *stamps = table_option(relid, KLUSTER_STAMPS);
 
 	shape->relid = relid;
 	shape->label = get_rel_name(relid);
@@ -168,6 +169,7 @@ kluster_read_place(Oid relid)
 						  ? pstrdup(database)
 						  : kluster_remote_database(get_namespace_name(get_rel_namespace(relid)));
 	shape->table = table != NULL ? pstrdup(table) : shape->label;
+	shape->stamps = stamps == NULL ? KLUSTER_NO_STAMPS : (KlusterStamps) atoi(stamps);
 	return shape;
 }
 
@@ -219,6 +221,15 @@ kluster_shape_column(const KlusterTableShape *shape, AttrNumber number)
 	for (int i = 0; i < shape->column_count; i++)
 		if (shape->columns[i].number == number)
 			return &shape->columns[i];
+	return NULL;
+}
+
+const KlusterKeyShape *
+kluster_shape_primary(const KlusterTableShape *shape)
+{
+	for (int i = 0; i < shape->key_count; i++)
+		if (shape->keys[i].primary)
+			return &shape->keys[i];
 	return NULL;
 }
 

@@ -16,6 +16,7 @@
 #include "utils/relcache.h"
 
 #include "index/index_column.h"
+#include "table/row_stamps.h"
 #include "types/type_map.h"
 
 /* The foreign server of all sharded tables. */
@@ -89,6 +90,7 @@ typedef struct KlusterTableShape
 	int key_count;
 	KlusterKeyShape *keys;
 	bool has_primary;
+	KlusterStamps stamps;
 	List *index_columns; /* of KlusterIndexColumn */
 	int foreign_key_count;
 	KlusterForeignKeyShape *foreign_keys;
@@ -148,5 +150,8 @@ extern bool kluster_is_computed_key(const KlusterKeyShape *key);
 extern List *kluster_shards_of(const KlusterTableShape *shape);
 
 extern const KlusterColumnShape *kluster_shape_column(const KlusterTableShape *shape, AttrNumber number);
+
+/* The primary key in MySQL; NULL if that is the hidden key. */
+extern const KlusterKeyShape *kluster_shape_primary(const KlusterTableShape *shape);
 
 #endif

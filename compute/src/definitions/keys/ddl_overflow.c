@@ -18,12 +18,14 @@
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/tables/ddl_retype.h"
+#include "definitions/tables/ddl_stamps.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/tables/table_size.h"
 #include "remote/connection.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "table/foreign_key_entry.h"
+#include "table/keys/key_lock.h"
 #include "table/keys/overflow.h"
 #include "table/mirrors.h"
 #include "table/shape_change.h"
@@ -215,6 +217,15 @@ has_other_type(const Column *column)
 		   column->from->modifier != column->now->modifier;
 }
 
+/* Values that differ should also differ in KLUSTER_KEY_LOCK. */
+static int
+first_length(const Column *column)
+{
+	int prefix = kluster_key_lock_prefix(column->table, column->now->number);
+
+	return prefix > 0 ? prefix : room_of(column->now);
+}
+
 /* Without regard to the other side of foreign keys. An overflow that is no longer needed stays, if rows would have to be copied. */
 static int
 wanted_length(const Column *column)
@@ -222,8 +233,9 @@ wanted_length(const Column *column)
 	const KlusterColumnShape *now = column->now;
 
 	if (now->longest == 0)
-		return lacks_overflow(column) && has_other_type(column) && may_add_overflow(column) ? room_of(now)
-																							: 0;
+		return lacks_overflow(column) && has_other_type(column) && may_add_overflow(column)
+				   ? first_length(column)
+				   : 0;
 	if (!can_overflow(column) || length_of(now) <= Min(now->longest, room_of(now)))
 		return 0;
 	if (room_of(now) < length_of(now) || shard_keys_of(column->table->relid, now->number) != NIL)
@@ -386,6 +398,7 @@ kluster_review_overflows(void)
 		kluster_take_over_key(lfirst_oid(cell));
 	do
 	{
+		kluster_review_stamps();
 		tables = NIL;
 		foreach(cell, kluster_tracked_tables())
 			if (kluster_is_managed(lfirst_oid(cell)))

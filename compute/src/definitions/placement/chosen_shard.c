@@ -8,20 +8,12 @@
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/dependency.h"
-#include "catalog/indexing.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_depend.h"
 #include "catalog/pg_foreign_data_wrapper.h"
-#include "catalog/pg_foreign_table.h"
-#include "catalog/pg_type.h"
-#include "commands/defrem.h"
 #include "foreign/foreign.h"
-#include "utils/array.h"
-#include "utils/builtins.h"
 #include "utils/fmgroids.h"
-#include "utils/inval.h"
 #include "utils/rel.h"
-#include "utils/syscache.h"
 
 #include "definitions/placement/chosen_shard.h"
 #include "table/options.h"
@@ -66,28 +58,5 @@ kluster_chosen_shard(Oid relid)
 void
 kluster_set_shard_option(Oid relid, uint32 shard)
 {
-	Relation catalog = table_open(ForeignTableRelationId, RowExclusiveLock);
-	int column = Anum_pg_foreign_table_ftoptions;
-	ArrayBuildState *options = NULL;
-	bool is_null = false;
-	Datum value;
-	HeapTuple row;
-	ListCell *cell;
-
-	foreach(cell, GetForeignTable(relid)->options)
-	{
-		DefElem *option = lfirst_node(DefElem, cell);
-		char *text = strcmp(option->defname, "shard") == 0
-						 ? (shard == KLUSTER_ALL_SHARDS ? "shard=all" : psprintf("shard=%u", shard))
-						 : psprintf("%s=%s", option->defname, defGetString(option));
-
-		options = accumArrayResult(options, CStringGetTextDatum(text), false, TEXTOID, CurrentMemoryContext);
-	}
-	value = makeArrayResult(options, CurrentMemoryContext);
-	row = heap_modify_tuple_by_cols(SearchSysCacheCopy1(FOREIGNTABLEREL, ObjectIdGetDatum(relid)),
-									RelationGetDescr(catalog), 1, &column, &value, &is_null);
-	CatalogTupleUpdate(catalog, &row->t_self, row);
-	table_close(catalog, RowExclusiveLock);
-	CacheInvalidateRelcacheByRelid(relid);
-	CommandCounterIncrement();
+	kluster_set_table_option(relid, "shard", shard == KLUSTER_ALL_SHARDS ? "all" : psprintf("%u", shard));
 }

@@ -23,6 +23,9 @@
 
 #define FORMER_KEY "kluster_former"
 
+/* They follow the fields of the table, and the columns of the copy. */
+#define STAMPS "," KLUSTER_BIRTH "," KLUSTER_ROW_VERSION
+
 static void *
 extended(const void *items, int count, int more, Size size)
 {
@@ -189,8 +192,10 @@ kluster_read_rows(const KlusterRewrite *rewrite, const KlusterRows *rows)
 {
 	KlusterConnection *connection = kluster_ddl_connection((uint32) linitial_int(rewrite->shards));
 	KlusterResult *result =
-		kluster_query(connection, psprintf("SELECT %s FROM %s FORCE INDEX (PRIMARY) WHERE %s",
-										   kluster_fields_text(rewrite), kluster_aliased(rewrite, false),
+		kluster_query(connection, psprintf("SELECT %s%s FROM %s FORCE INDEX (PRIMARY) WHERE %s",
+										   kluster_fields_text(rewrite),
+										   rewrite->before->stamps == KLUSTER_NO_STAMPS ? "" : STAMPS,
+										   kluster_aliased(rewrite, false),
 										   kluster_rows_condition(rewrite, rows, false)));
 
 	/* The shard must not wait for slow expressions. */
@@ -230,6 +235,8 @@ kluster_begin_copy_insert(StringInfo sql, const KlusterRewrite *rewrite)
 	}
 	foreach(cell, rewrite->after->index_columns)
 		appendStringInfo(sql, ",`%s`", ((const KlusterIndexColumn *) lfirst(cell))->name);
+	if (kluster_copies_stamps(rewrite))
+		appendStringInfoString(sql, STAMPS);
 	appendStringInfoString(sql, ") VALUES ");
 }
 

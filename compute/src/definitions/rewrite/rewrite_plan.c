@@ -69,15 +69,6 @@ need_of_column(Relation relation, const KlusterTableShape *after, const KlusterC
 	return KLUSTER_NEVER;
 }
 
-static const KlusterKeyShape *
-primary_of(const KlusterTableShape *shape)
-{
-	for (int i = 0; i < shape->key_count; i++)
-		if (shape->keys[i].primary)
-			return &shape->keys[i];
-	return NULL;
-}
-
 static bool
 have_same_columns(const KlusterKeyShape *one, const KlusterKeyShape *other)
 {
@@ -113,7 +104,7 @@ need_of(Relation relation, const KlusterTableShape *before, const KlusterTableSh
 
 	if (kluster_outgrows_layers(before, after) || kluster_changes_stand_ins(before, after))
 		return KLUSTER_ALWAYS;
-	if (!have_same_columns(primary_of(before), primary_of(after)) ||
+	if (!have_same_columns(kluster_shape_primary(before), kluster_shape_primary(after)) ||
 		kluster_rewrites_for_keys(before, after) || adds_index_columns(before, after) ||
 		lacks_row_versions(before, after))
 		need = KLUSTER_IF_LARGE;
@@ -188,10 +179,10 @@ keeps_literals(const KlusterRewrite *rewrite, AttrNumber number)
 static void
 plan_key(KlusterRewrite *rewrite)
 {
-	const KlusterKeyShape *primary = primary_of(rewrite->before);
+	const KlusterKeyShape *primary = kluster_shape_primary(rewrite->before);
 	const KlusterTableShape *after = rewrite->after;
 
-	rewrite->keeps_key = have_same_columns(primary, primary_of(after));
+	rewrite->keeps_key = have_same_columns(primary, kluster_shape_primary(after));
 	if (primary == NULL)
 		rewrite->key = list_make1(field_of(rewrite, 0, true));
 	for (int i = 0; primary != NULL && i < primary->column_count; i++)
@@ -513,8 +504,8 @@ kluster_plan_reading(KlusterTableShape *shape, const Bitmapset *sources)
 static bool
 has_same_key(const KlusterTableShape *before, const KlusterTableShape *after)
 {
-	const KlusterKeyShape *from = primary_of(before);
-	const KlusterKeyShape *to = primary_of(after);
+	const KlusterKeyShape *from = kluster_shape_primary(before);
+	const KlusterKeyShape *to = kluster_shape_primary(after);
 
 	if (from == NULL || to == NULL || from->column_count != to->column_count)
 		return from == to;

@@ -76,6 +76,12 @@ kluster_has_former_key(const KlusterRewrite *rewrite)
 	return !rewrite->keeps_key || !rewrite->after->has_primary;
 }
 
+bool
+kluster_copies_stamps(const KlusterRewrite *rewrite)
+{
+	return rewrite->before->stamps != KLUSTER_NO_STAMPS && rewrite->after->stamps != KLUSTER_NO_STAMPS;
+}
+
 static int64
 next_number(KlusterCounter *counter)
 {
@@ -310,6 +316,11 @@ kluster_append_new_row(StringInfo out, KlusterComputation *computation, char **v
 	}
 	if (computation->writers != NIL)
 		append_index_entries(out, computation);
+	for (int i = 0, at = list_length(rewrite->fields); kluster_copies_stamps(rewrite) && i < 2; i++, at++)
+	{
+		appendStringInfoChar(out, ',');
+		append_stored(out, KLUSTER_INTEGER, values[at], lengths[at]);
+	}
 	appendStringInfoChar(out, ')');
 	if (rewrite->checks != NIL)
 		check_row(computation);

@@ -30,4 +30,7 @@ extern void kluster_read_old_row(const KlusterRewrite *rewrite, TupleTableSlot *
 /* Do the rows of the copy begin with the former key? */
 extern bool kluster_has_former_key(const KlusterRewrite *rewrite);
 
+/* Does it end with the stamps (row_stamps.h), which the table has sent after its fields? */
+extern bool kluster_copies_stamps(const KlusterRewrite *rewrite);
+
 #endif

@@ -31,7 +31,7 @@ static bool
 is_for_superusers(const char *option, bool later)
 {
 	return strcmp(option, "remote_database") == 0 || strcmp(option, "remote_table") == 0 ||
-		   (later && strcmp(option, "managed") == 0);
+		   (later && (strcmp(option, "managed") == 0 || strcmp(option, KLUSTER_STAMPS) == 0));
 }
 
 void

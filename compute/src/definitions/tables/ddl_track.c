@@ -30,6 +30,7 @@
 #include "definitions/tables/ddl_policy.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_shards.h"
+#include "definitions/tables/ddl_stamps.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/sequences/sequence_store.h"
 #include "remote/statements/progress.h"
@@ -66,6 +67,7 @@ kluster_track_forget(void)
 	tracked = NIL;
 	kluster_forget_creations();
 	kluster_forget_retypings();
+	kluster_forget_stamps();
 	checks = NIL;
 	acting = NIL;
 }
@@ -298,6 +300,7 @@ kluster_track_settle(void)
 {
 	/* Makes the last change in the catalogs visible. */
 	CommandCounterIncrement();
+	kluster_review_stamps();
 	kluster_settle_dropped_keys();
 	while (tracked != NIL)
 	{
@@ -338,6 +341,7 @@ kluster_track_end(bool failed)
 	if (!failed)
 	{
 		kluster_track_settle();
+		kluster_share_stamps();
 		run_checks();
 		kluster_progress_end_statement();
 	}

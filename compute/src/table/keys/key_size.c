@@ -10,9 +10,6 @@
 #include "table/keys/key_size.h"
 #include "table/shape_text.h"
 
-#define KEY_BYTES 3072
-#define CHARACTER_BYTES 4
-
 /* The longest prefix. */
 #define PREFIX_BYTES 764
 
@@ -38,7 +35,7 @@ kluster_type_bytes(const char *type)
 		if (strcmp(type, fixed[i].type) == 0)
 			return fixed[i].bytes;
 	if (sscanf(type, "varchar(%d)", &length) == 1)
-		return length * CHARACTER_BYTES;
+		return length * KLUSTER_CHARACTER_BYTES;
 	if (sscanf(type, "varbinary(%d)", &length) == 1)
 		return length;
 	if (sscanf(type, "decimal(%d,%d)", &length, &scale) == 2)
@@ -68,7 +65,7 @@ bytes_of(const KlusterTableShape *shape, const AttrNumber *columns, int count, i
 bool
 kluster_columns_fit(const KlusterTableShape *shape, const AttrNumber *columns, int count)
 {
-	return count <= KLUSTER_KEY_PARTS && bytes_of(shape, columns, count, INT_MAX) <= KEY_BYTES;
+	return count <= KLUSTER_KEY_PARTS && bytes_of(shape, columns, count, INT_MAX) <= KLUSTER_INDEX_BYTES;
 }
 
 static bool
@@ -78,7 +75,7 @@ fits_without_layers(const KlusterTableShape *shape, const AttrNumber *columns, i
 
 	for (int i = 0; i < count; i++)
 		sum += kluster_type_bytes(kluster_shape_column(shape, columns[i])->type);
-	return count <= KLUSTER_KEY_PARTS && sum <= KEY_BYTES;
+	return count <= KLUSTER_KEY_PARTS && sum <= KLUSTER_INDEX_BYTES;
 }
 
 bool
@@ -102,10 +99,11 @@ void
 kluster_fit_key(const KlusterTableShape *shape, KlusterKeyShape *key, bool wants_all)
 {
 	key->column_count = Min(key->column_count, KLUSTER_KEY_PARTS);
-	key->part_bytes =
-		wants_all && kluster_columns_fit(shape, key->columns, key->column_count) ? KEY_BYTES : PREFIX_BYTES;
-	while (bytes_of(shape, key->columns, key->column_count, key->part_bytes) > KEY_BYTES)
-		key->part_bytes -= CHARACTER_BYTES;
+	key->part_bytes = wants_all && kluster_columns_fit(shape, key->columns, key->column_count)
+						  ? KLUSTER_INDEX_BYTES
+						  : PREFIX_BYTES;
+	while (bytes_of(shape, key->columns, key->column_count, key->part_bytes) > KLUSTER_INDEX_BYTES)
+		key->part_bytes -= KLUSTER_CHARACTER_BYTES;
 }
 
 int
@@ -117,5 +115,5 @@ kluster_key_prefix(const KlusterKeyShape *key, const char *type)
 	/* Earlier indexes have all of a varbinary. */
 	if (key->unique || kluster_type_bytes(type) <= most || (key->part_bytes == 0 && is_bounded_binary))
 		return 0;
-	return is_bounded_binary || strcmp(type, "longblob") == 0 ? most : most / CHARACTER_BYTES;
+	return is_bounded_binary || strcmp(type, "longblob") == 0 ? most : most / KLUSTER_CHARACTER_BYTES;
 }

@@ -8,8 +8,10 @@
 
 #include "table/table_shape.h"
 
-/* The limit of MySQL for the columns of an index. */
+/* The limits of MySQL for the columns of an index, and what a character takes of them. */
 #define KLUSTER_KEY_PARTS 16
+#define KLUSTER_INDEX_BYTES 3072
+#define KLUSTER_CHARACTER_BYTES 4
 
 /* The most bytes that a value of this MySQL type has in an index; INT_MAX if it has no limit. */
 extern int kluster_type_bytes(const char *type);

@@ -9,10 +9,6 @@
 #include "table/keys/key_size.h"
 #include "table/keys/shape_key.h"
 
-/* Limits of MySQL: bytes of an InnoDB key, bytes per character. */
-#define KEY_BYTES 3072
-#define CHARACTER_BYTES 4
-
 /* MySQL has no index on an expression with longer values: in characters, or in bytes for binary values. */
 #define EXPRESSION_LENGTH 512
 
@@ -30,7 +26,7 @@ static int
 share_of_key(const KlusterTableShape *shape, const AttrNumber *columns, int count)
 {
 	int unbounded = 0;
-	int rest = KEY_BYTES;
+	int rest = KLUSTER_INDEX_BYTES;
 
 	for (int i = 0; i < count; i++)
 	{
@@ -43,7 +39,7 @@ share_of_key(const KlusterTableShape *shape, const AttrNumber *columns, int coun
 			unbounded++;
 		else if (sscanf(column->type, "varchar(%d)", &length) == 1 ||
 				 sscanf(column->type, "char(%d)", &length) == 1)
-			rest -= length * CHARACTER_BYTES;
+			rest -= length * KLUSTER_CHARACTER_BYTES;
 		else
 			rest -= SMALL_COLUMN_BYTES;
 	}
@@ -64,7 +60,7 @@ bound_columns(KlusterTableShape *shape, TupleDesc descriptor, const AttrNumber *
 		if (column != NULL && is_unbounded(column->type))
 		{
 			bool is_text = strcmp(column->type, "longtext") == 0;
-			int bytes = most == 0 ? share : Min(share, is_text ? most * CHARACTER_BYTES : most);
+			int bytes = most == 0 ? share : Min(share, is_text ? most * KLUSTER_CHARACTER_BYTES : most);
 
 			column->type = kluster_remote_type(TupleDescAttr(descriptor, columns[i] - 1), bytes);
 		}
@@ -88,7 +84,7 @@ shorten_columns(KlusterTableShape *shape, TupleDesc descriptor, const KlusterKey
 			continue;
 		if (length > EXPRESSION_LENGTH)
 			column->type = kluster_remote_type(attribute, strcmp(unlimited, "longtext") == 0
-															  ? EXPRESSION_LENGTH * CHARACTER_BYTES
+															  ? EXPRESSION_LENGTH * KLUSTER_CHARACTER_BYTES
 															  : EXPRESSION_LENGTH);
 	}
 }
@@ -121,7 +117,7 @@ static void
 share_equally(KlusterTableShape *shape, TupleDesc descriptor, const AttrNumber *columns, int count)
 {
 	List *unbounded = NIL;
-	int rest = KEY_BYTES;
+	int rest = KLUSTER_INDEX_BYTES;
 	ListCell *cell;
 
 	for (int i = 0; i < count; i++)
