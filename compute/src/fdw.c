@@ -7,6 +7,8 @@
 #include "foreign/fdwapi.h"
 
 #include "definitions/tables/ddl_truncate.h"
+#include "read/locking/lock_plan.h"
+#include "read/locking/row_mark.h"
 #include "read/statistics/analyze.h"
 #include "read/async.h"
 #include "read/joins/lookup_cost.h"
@@ -14,7 +16,6 @@
 #include "read/indexes/route.h"
 #include "read/relation.h"
 #include "read/row_identity.h"
-#include "read/row_lock.h"
 #include "read/scan.h"
 
 PG_FUNCTION_INFO_V1(kluster_fdw_handler);

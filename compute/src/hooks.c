@@ -70,11 +70,12 @@
 #include "read/joins/key_filter.h"
 #include "read/joins/lookup_cost.h"
 #include "read/joins/lookups.h"
+#include "read/locking/lock_plan.h"
+#include "read/locking/row_mark.h"
 #include "read/own_changes.h"
 #include "read/partitions/combine.h"
 #include "read/partitions/merge.h"
 #include "read/routing/placeholder.h"
-#include "read/row_lock.h"
 #include "read/row_security.h"
 #include "read/scan.h"
 #include "read/snapshot_scan.h"
@@ -401,6 +402,9 @@ run_executor(QueryDesc *query, ScanDirection direction, uint64 count KLUSTER_ONC
 
 	TRACKED(is_outermost, {
 		kluster_fetch_cursor(query);
+		if (query->plannedstmt->rowMarks != NIL && !query->already_executed &&
+			ScanDirectionIsForward(direction))
+			kluster_lock_marks_ahead(query, count == 0);
 		next_run(query, direction, count KLUSTER_ONCE_ARGUMENT);
 		kluster_track_ran(query, count, is_outermost);
 	});

@@ -54,12 +54,6 @@ before_end(void)
 }
 
 static bool
-only_reads(const PlannedStmt *statement)
-{
-	return statement->commandType == CMD_SELECT && !statement->hasModifyingCTE && statement->rowMarks == NIL;
-}
-
-static bool
 has_portions(List *scans)
 {
 	ListCell *cell;
@@ -102,8 +96,7 @@ begin_query(EState *estate)
 
 	foreach(cell, scans)
 		((KlusterScan *) lfirst(cell))->has_query_begun = true;
-	if (shards != NIL && only_reads(estate->es_plannedstmt) &&
-		kluster_take_statement_snapshots(shards, before_end))
+	if (shards != NIL && kluster_take_statement_snapshots(shards, before_end))
 		become_owner(estate);
 }
 

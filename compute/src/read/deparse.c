@@ -42,7 +42,9 @@ kluster_stored_column(const KlusterDeparse *deparse, Index table, AttrNumber att
 	if (partition == NULL)
 		return (KlusterStoredColumn){planner_rt_fetch(table, deparse->root)->relid, attribute};
 	return (KlusterStoredColumn){planner_rt_fetch(partition->rel->relid, deparse->root)->relid,
-								 kluster_partition_column(deparse->root, partition, attribute)};
+								 attribute < 0
+									 ? attribute
+									 : kluster_partition_column(deparse->root, partition, attribute)};
 }
 
 static void deparse_from(KlusterDeparse *deparse, RelOptInfo *from);

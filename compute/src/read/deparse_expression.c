@@ -19,7 +19,9 @@
 #include "read/expressions/extremes.h"
 #include "read/expressions/precision.h"
 #include "read/expressions/subquery.h"
+#include "read/locking/lock_plan.h"
 #include "read/shippable.h"
+#include "table/row_stamps.h"
 
 static StringInfo
 sql_of(KlusterDeparse *deparse)
@@ -43,6 +45,9 @@ kluster_deparse_column(KlusterDeparse *deparse, Index table, AttrNumber attribut
 	appendStringInfoChar(sql_of(deparse), '.');
 	if (attribute == SelfItemPointerAttributeNumber)
 		kluster_append_identifier(sql_of(deparse), kluster_table(column.table)->row_column);
+	else if (attribute == KLUSTER_BIRTH_ATTRIBUTE || attribute == KLUSTER_VERSION_ATTRIBUTE)
+		appendStringInfoString(sql_of(deparse),
+							   attribute == KLUSTER_BIRTH_ATTRIBUTE ? KLUSTER_BIRTH : KLUSTER_ROW_VERSION);
 	else
 		kluster_append_identifier(sql_of(deparse), kluster_column_name(column.table, column.number));
 }

@@ -20,20 +20,20 @@
 #include "base/compat.h"
 #include "read/aggregate_result.h"
 #include "read/deparse.h"
-#include "read/indexes/moving_rows.h"
 #include "read/indexes/portion_plan.h"
 #include "read/indexes/route_text.h"
 #include "read/joins/join_order.h"
 #include "read/joins/key_column.h"
 #include "read/joins/sent_join.h"
+#include "read/locking/lock_plan.h"
 #include "read/relation.h"
-#include "read/row_lock.h"
 #include "read/shippable.h"
 
 /* The columns of a table that the statement needs, as expressions. */
 static List *
-needed_columns(PlannerInfo *root, RelOptInfo *rel, List *local, bool all, const Bitmapset *keys)
+needed_columns(PlannerInfo *root, const KlusterSelect *select, List *local, bool locks_later)
 {
+	RelOptInfo *rel = select->from;
 	Bitmapset *used = NULL;
 	List *columns = NIL;
 	Relation relation = table_open(planner_rt_fetch(rel->relid, root)->relid, NoLock);
@@ -42,14 +42,15 @@ needed_columns(PlannerInfo *root, RelOptInfo *rel, List *local, bool all, const 
 
 	pull_varattnos((Node *) rel->reltarget->exprs, rel->relid, &used);
 	pull_varattnos((Node *) local, rel->relid, &used);
-	whole_row = all || bms_is_member(0 - FirstLowInvalidHeapAttributeNumber, used);
+	if (locks_later)
+		kluster_pull_lock_columns(root, select, &used);
+	whole_row = bms_is_member(0 - FirstLowInvalidHeapAttributeNumber, used);
 	for (int i = 0; i < description->natts; i++)
 	{
 		Form_pg_attribute attribute = TupleDescAttr(description, i);
 
 		if (!attribute->attisdropped &&
-			(whole_row || bms_is_member(attribute->attnum, keys) ||
-			 bms_is_member(attribute->attnum - FirstLowInvalidHeapAttributeNumber, used)))
+			(whole_row || bms_is_member(attribute->attnum - FirstLowInvalidHeapAttributeNumber, used)))
 			columns = lappend(columns, makeVar(rel->relid, attribute->attnum, attribute->atttypid,
 											   attribute->atttypmod, attribute->attcollation, 0));
 	}
@@ -58,6 +59,10 @@ needed_columns(PlannerInfo *root, RelOptInfo *rel, List *local, bool all, const 
 		kluster_rel(rel)->table->row_column != NULL)
 		columns =
 			lappend(columns, makeVar(rel->relid, SelfItemPointerAttributeNumber, TIDOID, -1, InvalidOid, 0));
+	for (AttrNumber stamp = KLUSTER_BIRTH_ATTRIBUTE;
+		 stamp <= KLUSTER_VERSION_ATTRIBUTE && kluster_rel(rel)->table->has_stamps; stamp++)
+		if (bms_is_member(stamp - FirstLowInvalidHeapAttributeNumber, used))
+			columns = lappend(columns, makeVar(rel->relid, stamp, INT8OID, -1, InvalidOid, 0));
 	return columns;
 }
 
@@ -68,42 +73,6 @@ join_targets(const PathTarget *target, List *local)
 	List *targets = add_to_flat_tlist(NIL, pull_var_clause((Node *) target->exprs, PVC_RECURSE_PLACEHOLDERS));
 
 	return add_to_flat_tlist(targets, pull_var_clause((Node *) local, PVC_RECURSE_PLACEHOLDERS));
-}
-
-static const char *
-row_mark_clause(PlanRowMark *mark)
-{
-	bool exclusive = mark->strength == LCS_FORUPDATE || mark->strength == LCS_FORNOKEYUPDATE;
-
-	switch (mark->waitPolicy)
-	{
-		case LockWaitError:
-			return exclusive ? " FOR UPDATE NOWAIT" : " FOR SHARE NOWAIT";
-		case LockWaitSkip:
-			return exclusive ? " FOR UPDATE SKIP LOCKED" : " FOR SHARE SKIP LOCKED";
-		default:
-			return exclusive ? " FOR UPDATE" : " FOR SHARE";
-	}
-}
-
-static LockClauseStrength
-strength_of(PlannerInfo *root, RelOptInfo *rel)
-{
-	PlanRowMark *mark = get_plan_rowmark(root->rowMarks, rel->relid);
-
-	return mark == NULL ? LCS_NONE : mark->strength;
-}
-
-static const char *
-locking_clause(PlannerInfo *root, RelOptInfo *rel)
-{
-	PlanRowMark *mark = get_plan_rowmark(root->rowMarks, rel->relid);
-
-	if (!kluster_is_locked(root, rel->relids))
-		return NULL;
-	if (mark != NULL && mark->strength != LCS_NONE)
-		return row_mark_clause(mark);
-	return " FOR UPDATE";
 }
 
 /*
@@ -117,25 +86,8 @@ is_read_in_order(PlannerInfo *root, RelOptInfo *rel, ForeignPath *path, const Kl
 					 root->all_baserels) &&
 		   (pathkeys_contained_in(root->query_pathkeys, path->path.pathkeys) ||
 			route->reading == KLUSTER_READ_AS_NEEDED) &&
-		   (root->parse->limitCount != NULL || !kluster_may_change_meanwhile(root));
-}
-
-/*
- * For scans that record their rows instead of locking them: the plan also needs a statement that reads a
- * single row again.
- */
-static List *
-plan_candidates(PlannerInfo *root, RelOptInfo *rel, KlusterSelect *select)
-{
-	KlusterText text;
-	KlusterDeparse deparse = {.root = root, .own = rel->relids, .out = &text};
-	KlusterSelect again = {.from = select->from, .targets = select->targets};
-	const char *locking = select->locking;
-
-	select->locking = NULL;
-	kluster_text_init(&text);
-	kluster_deparse_select(&deparse, &again);
-	return kluster_plan_candidates(text.sql.data, locking, strength_of(root, rel));
+		   (root->parse->limitCount != NULL || route->reading == KLUSTER_READ_AS_NEEDED) &&
+		   !kluster_is_by_unique_key(rel, route);
 }
 
 /* Divides the conditions of a table's scan. They may contain values of other tables. */
@@ -254,7 +206,6 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath
 	List *local = NIL;
 	List *scan_targets = NIL;
 	List *candidates = NIL;
-	List *snapshot_candidates = NIL;
 	const KlusterRoute *route = list_length(path->fdw_private) > 1 ? lsecond(path->fdw_private) : NULL;
 	List *portions = NIL;
 	List *for_portions = NIL;
@@ -270,17 +221,14 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath
 		 * table.
 		 */
 		split_clauses(root, rel, clauses, &select.where, &local);
-		select.locking = locking_clause(root, rel);
-		locks_later = select.locking != NULL && kluster_locks_later(root);
-		if (!locks_later && strength_of(root, rel) != LCS_NONE && kluster_can_lock_later(root, rel->relid))
-			snapshot_candidates = kluster_plan_candidates("", select.locking, strength_of(root, rel));
-		select.targets = needed_columns(root, rel, local, locks_later,
-										snapshot_candidates == NIL ? NULL : kluster_key_columns(relation));
-		if (locks_later)
-			candidates = plan_candidates(root, rel, &select);
+		select.locking = kluster_scan_lock_clause(root, rel);
+		locks_later = kluster_locks_later(root, rel);
+		select.targets = needed_columns(root, &select, local, locks_later);
 		portions =
 			kluster_plan_portions(root, &select, route,
 								  locks_later && is_read_in_order(root, rel, path, route), &for_portions);
+		if (locks_later)
+			candidates = kluster_plan_candidates(root, &select, route, local);
 		is_lookup = select.locking == NULL && !locks_later && portions == NIL && select.limit == NULL &&
 					kluster_is_lookup(rel, relation, clauses);
 	}
@@ -310,13 +258,11 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath
 				   makeInteger(select.locking != NULL));
 	private = lappend(private, candidates);
 	private = lappend(private, makeInteger(is_lookup));
-	private = lappend(private, snapshot_candidates);
 	private = lappend(private, portions);
 	private = lappend(private, indexes_of(root, &select, route, unit));
 	private = lappend(private, makeInteger(route != NULL && kluster_route_searches(route)));
 	private = lappend(private, text.subquery_tables);
 	private = lappend(private, kluster_plan_key_columns(&deparse, &select, &path->path, lsecond(private)));
-	private = lappend(private, of_table ? kluster_plan_safeguard(root, &select, clauses, route) : NULL);
 	private = lappend(private, makeInteger(text.may_fail));
 	return make_foreignscan(targets, local, of_table ? rel->relid : 0,
 							list_concat(text.expressions, for_portions), private, scan_targets,

@@ -46,12 +46,8 @@
 /* Cost of two ranges in a scan that runs for each row of another one: a request takes fewer of its runs. */
 #define RANGES_COST 0.3
 
-/*
- * Cost of locking all rows that a scan reads if a join determines which rows are needed. Other transactions
- * would wait for these locks, so a few lookups by key are better.
- */
-#define LOCKS_COST 500.0
-#define LOCKED_ROW_COST 1.0
+/* Cost of a row that is kept so that it can be locked later (locking/candidates.h). */
+#define LOCKED_ROW_COST 0.05
 
 void
 kluster_cost(Path *path, double scanned, double delivered)
@@ -330,7 +326,7 @@ make_path(PlannerInfo *root, RelOptInfo *rel, KlusterRoute *route, List *pathkey
 		path->path.total_cost += RANGES_COST;
 	}
 	if (bms_equal(outer, rel->lateral_relids) && kluster_is_locked(root, rel->relids))
-		path->path.total_cost += LOCKS_COST + effort->delivered * LOCKED_ROW_COST;
+		path->path.total_cost += effort->delivered * LOCKED_ROW_COST;
 	path->fdw_private = list_make2(NULL, route);
 	return path;
 }

@@ -126,3 +126,9 @@ kluster_read_ahead(PlanState *node)
 	if (find(node)->rows == NULL)
 		read_all(find(node));
 }
+
+bool
+kluster_is_read_ahead(const PlanState *node)
+{
+	return find(node) != NULL;
+}

@@ -16,6 +16,8 @@ extern void kluster_read_ahead(PlanState *node);
 /* The same when the node is asked for its first row. */
 extern void kluster_read_ahead_at_start(PlanState *node);
 
+extern bool kluster_is_read_ahead(const PlanState *node);
+
 /* Was the node read ahead, and has it no row left? */
 extern bool kluster_has_returned_all(const PlanState *node);
 

@@ -169,20 +169,18 @@ typedef struct KlusterLimit
 /* The items in fdw_private of a scan's plan. */
 typedef enum KlusterScanItem
 {
-	KLUSTER_SCAN_TEXT,				  /* query_text */
-	KLUSTER_SCAN_ATTRIBUTES,		  /* integers: where each field goes in the scan tuple */
-	KLUSTER_SCAN_KINDS,				  /* integers: the KlusterResultKind of each attribute */
-	KLUSTER_SCAN_SHARD,				  /* integer */
-	KLUSTER_SCAN_LOCKS,				  /* integer: 1 when it locks rows */
-	KLUSTER_SCAN_CANDIDATES,		  /* rows that are locked later (row_lock.h); NIL: none are */
-	KLUSTER_SCAN_IS_ONE_ROW,		  /* integer: 1 when it only compares the whole primary key with values */
-	KLUSTER_SCAN_SNAPSHOT_CANDIDATES, /* rows that are locked later only if they come from a snapshot */
+	KLUSTER_SCAN_TEXT,		 /* query_text */
+	KLUSTER_SCAN_ATTRIBUTES, /* integers: where each field goes in the scan tuple */
+	KLUSTER_SCAN_KINDS,		 /* integers: the KlusterResultKind of each attribute */
+	KLUSTER_SCAN_SHARD,		 /* integer */
+	KLUSTER_SCAN_LOCKS,		 /* integer: 1 when it locks rows */
+	KLUSTER_SCAN_CANDIDATES, /* rows that are locked later (candidates.h); NIL: none are */
+	KLUSTER_SCAN_IS_ONE_ROW, /* integer: 1 when it only compares the whole primary key with values */
 	KLUSTER_SCAN_PORTIONS, /* indexes/portions.h; NIL: the text is one plain SELECT, which is sent as it is */
 	KLUSTER_SCAN_INDEXES,  /* OIDs, for EXPLAIN */
 	KLUSTER_SCAN_SEARCHES, /* integer: 1 when it needs an index column */
 	KLUSTER_SCAN_SUBQUERY_TABLES, /* OIDs (expressions/subquery.h) */
 	KLUSTER_SCAN_KEY_COLUMNS,	  /* joins/key_column.h */
-	KLUSTER_SCAN_SAFEGUARD,		  /* indexes/moving_rows.h */
 	KLUSTER_SCAN_MAY_FAIL		  /* integer: 1 when the shard computes something that fails for some rows */
 } KlusterScanItem;
 

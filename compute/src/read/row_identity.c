@@ -16,6 +16,7 @@
 
 #include "base/quote.h"
 #include "read/calls.h"
+#include "read/locking/locker.h"
 #include "read/row_identity.h"
 #include "table/keys/overflow.h"
 #include "table/watched_action.h"
@@ -115,7 +116,7 @@ kluster_add_row_identity(PlannerInfo *root, Index table, RangeTblEntry *entry, R
 									 column->attcollation, 0),
 							 table, key_name(relation, column->attnum));
 	}
-	if (bms_is_empty(keys) && kluster_table(id)->row_column != NULL)
+	if (!bms_is_empty(keys) || kluster_table(id)->row_column != NULL)
 		add_row_identity_var(root, makeVar(table, SelfItemPointerAttributeNumber, TIDOID, -1, InvalidOid, 0),
 							 table, row_number_name);
 	if ((bms_is_empty(keys) && kluster_table(id)->row_column == NULL) ||
@@ -216,10 +217,11 @@ kluster_identity(Relation relation, const KlusterTable *table, List *subplan_tar
 
 	identity->whole_row = ExecFindJunkAttributeInTlist(subplan_targets, whole_row_name);
 	identity->whole = bms_is_empty(keys) && table->row_column == NULL;
+	if (!identity->whole)
+		identity->ctid = find_junk(subplan_targets, row_number_name);
 	if (bms_is_empty(keys) && table->row_column != NULL)
 	{
 		identity->row_column = table->row_column;
-		identity->junk[0] = find_junk(subplan_targets, row_number_name);
 		return identity;
 	}
 	if (identity->whole)
@@ -234,19 +236,6 @@ kluster_identity(Relation relation, const KlusterTable *table, List *subplan_tar
 		take_column(identity, relation, attribute);
 	}
 	return identity;
-}
-
-static void
-append_row_number(StringInfo out, KlusterIdentity *identity, TupleTableSlot *delivered)
-{
-	bool is_null;
-	ItemPointer row =
-		(ItemPointer) DatumGetPointer(ExecGetJunkAttribute(delivered, identity->junk[0], &is_null));
-
-	if (is_null)
-		elog(ERROR, "a row to change has no number");
-	kluster_append_identifier(out, identity->row_column);
-	appendStringInfo(out, " = " UINT64_FORMAT, kluster_row_number(row));
 }
 
 static void
@@ -306,7 +295,10 @@ void
 kluster_append_identity(StringInfo out, KlusterIdentity *identity, TupleTableSlot *delivered)
 {
 	if (identity->row_column != NULL)
-		append_row_number(out, identity, delivered);
+	{
+		kluster_append_identifier(out, identity->row_column);
+		appendStringInfo(out, " = %s", identity->locked->key);
+	}
 	else if (identity->whole)
 		append_whole_row(out, identity, delivered);
 	else

@@ -18,8 +18,10 @@ typedef struct KlusterIdentity
 	bool whole;				/* ... or by all columns, ... */
 	int count;				/* ... or by these of the primary key */
 	AttrNumber *attributes;
-	AttrNumber *junk;	  /* where the subplan delivers them; one for row_column */
-	AttrNumber whole_row; /* attribute with the whole row; 0: none */
+	AttrNumber *junk;					  /* where the subplan delivers them */
+	AttrNumber ctid;					  /* the same for the row as a candidate (candidates.h) ... */
+	const struct KlusterFoundRow *locked; /* ... and the last one that it has delivered */
+	AttrNumber whole_row;				  /* attribute with the whole row; 0: none */
 	char **names;
 	KlusterCodec **codecs;
 	TupleDesc description;

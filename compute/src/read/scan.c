@@ -23,9 +23,11 @@
 #include "read/consistent_read.h"
 #include "read/cursor.h"
 #include "read/expressions/term.h"
-#include "read/indexes/locking_search.h"
 #include "read/indexes/portions.h"
 #include "read/joins/effects.h"
+#include "read/locking/lock_ahead.h"
+#include "read/locking/lock_plan.h"
+#include "read/locking/stamps.h"
 #include "read/long_order.h"
 #include "read/joins/explain_work.h"
 #include "read/joins/key_filter.h"
@@ -35,6 +37,7 @@
 #include "read/row_identity.h"
 #include "read/scan.h"
 #include "read/snapshot_scan.h"
+#include "read/system_column.h"
 #include "table/mirrors.h"
 #include "table/watched_action.h"
 
@@ -105,7 +108,7 @@ prepare_field(KlusterScan *scan, int field, TupleDesc description)
 	AttrNumber attribute = scan->attributes[field];
 	Form_pg_attribute column;
 
-	if (attribute == SelfItemPointerAttributeNumber)
+	if (attribute < 0)
 		return;
 	column = TupleDescAttr(description, attribute - 1);
 	scan->codecs[field] = kluster_comparand_codec(column->atttypid, column->atttypmod);
@@ -213,13 +216,13 @@ kluster_begin_scan(ForeignScanState *node, int flags)
 	scan->surroundings = kluster_surroundings();
 	scan->context =
 		AllocSetContextCreate(node->ss.ps.state->es_query_cxt, "kluster scan", ALLOCSET_SMALL_SIZES);
-	scan->candidates = kluster_begin_candidates(node->ss.ss_currentRelation,
-												list_nth(plan->fdw_private, KLUSTER_SCAN_CANDIDATES));
 	scan->order = kluster_begin_long_order(scan->query->sql);
 	note_scan(scan, node);
 	prepare_fields(scan, list_nth(plan->fdw_private, KLUSTER_SCAN_ATTRIBUTES),
 				   list_nth(plan->fdw_private, KLUSTER_SCAN_KINDS),
 				   node->ss.ss_ScanTupleSlot->tts_tupleDescriptor);
+	scan->candidates = kluster_begin_candidates(scan, list_nth(plan->fdw_private, KLUSTER_SCAN_CANDIDATES));
+	scan->shows_version = kluster_shows_version(plan);
 	scan->portions = kluster_begin_portions(scan, list_nth(plan->fdw_private, KLUSTER_SCAN_PORTIONS));
 	scan->is_async = node->ss.ps.async_capable && scan->portions == NULL;
 }
@@ -228,6 +231,7 @@ void
 kluster_fill_slot(KlusterScan *scan, TupleTableSlot *slot, char **values, unsigned long *lengths)
 {
 	ItemPointerData row;
+	TransactionId version = InvalidTransactionId;
 	int at = 0;
 
 	ItemPointerSetInvalid(&row);
@@ -237,12 +241,14 @@ kluster_fill_slot(KlusterScan *scan, TupleTableSlot *slot, char **values, unsign
 	{
 		int column = scan->attributes[i] - 1;
 
-		if (scan->codecs[i] == NULL)
+		if (scan->attributes[i] == SelfItemPointerAttributeNumber)
 			kluster_set_row_number(&row, strtoull(values[at], NULL, 10));
+		else if (scan->attributes[i] == KLUSTER_VERSION_ATTRIBUTE)
+			version = (TransactionId) strtoul(values[at], NULL, 10);
 		else if (scan->kinds[i] != KLUSTER_ONE_FIELD)
 			slot->tts_values[column] =
 				kluster_aggregate_result(scan->kinds[i], values, at, &slot->tts_isnull[column]);
-		else if (values[at] != NULL)
+		else if (values[at] != NULL && column >= 0)
 		{
 			slot->tts_isnull[column] = false;
 			slot->tts_values[column] = kluster_read_value(scan->codecs[i], values[at], lengths[at]);
@@ -251,34 +257,21 @@ kluster_fill_slot(KlusterScan *scan, TupleTableSlot *slot, char **values, unsign
 	}
 	ExecStoreVirtualTuple(slot);
 	slot->tts_tid = row;
-}
-
-/*
- * Rows without a key are identified by their numbers if they are locked later. Repeated inserts after a
- * deadlock would change these numbers (journal.h). So such a scan counts as a write, which prevents the
- * repetition.
- */
-KlusterAccess
-kluster_access_of(const KlusterScan *scan)
-{
-	for (int i = 0; scan->candidates != NULL && i < scan->fields; i++)
-		if (scan->codecs[i] == NULL)
-			return KLUSTER_WRITE;
-	return scan->access;
+	if (scan->shows_version)
+		kluster_show_version(slot, version);
 }
 
 static KlusterConnection *
 connect_scan(void *scan)
 {
-	return kluster_scan_connection(scan, kluster_access_of(scan));
+	return kluster_scan_connection(scan, ((KlusterScan *) scan)->access);
 }
 
 /* Returns another statement if the scan needs its rows instead (long_order.h); otherwise NULL. */
 static const char *
 send_statement(KlusterScan *scan, KlusterConnection *connection, const char *sql)
 {
-	const char *isolated = IsolationUsesXactSnapshot() ? kluster_isolate_scan(scan, connection, sql)
-													   : kluster_locking_search(scan, sql);
+	const char *isolated = IsolationUsesXactSnapshot() ? kluster_isolate_scan(scan, connection, sql) : sql;
 	ResourceOwner owner = CurrentResourceOwner;
 	const char *wider = NULL;
 
@@ -304,10 +297,13 @@ kluster_statement_of_scan(const KlusterScan *scan)
 void
 kluster_send_scan(KlusterScan *scan, const char *sql)
 {
-	KlusterConnection *connection = connect_scan(scan);
 	MemoryContext caller = MemoryContextSwitchTo(scan->context);
+	bool attempts = kluster_may_attempt(scan->candidates);
+	KlusterConnection *connection;
 
-	kluster_hold_referencing_rows(scan->node, sql);
+	if (attempts)
+		sql = kluster_with_attempt(scan->candidates, sql);
+	connection = kluster_scan_connection(scan, attempts ? KLUSTER_WRITE : scan->access);
 	if (scan->lookups != NULL)
 		scan->lookups->current = KLUSTER_NO_ANSWER;
 	if (scan->order != NULL)
@@ -746,7 +742,7 @@ store_row(KlusterScan *scan, TupleTableSlot *slot, char **values, unsigned long 
 {
 	kluster_fill_slot(scan, slot, values, lengths);
 	if (scan->candidates != NULL)
-		kluster_note_candidate(scan, slot, values, lengths);
+		kluster_note_candidate(scan->candidates, slot, values, lengths);
 	return slot;
 }
 
@@ -768,9 +764,10 @@ follow_reader(KlusterScan *scan)
 		stop(scan);
 }
 
-TupleTableSlot *
-kluster_iterate_scan(ForeignScanState *node)
+static TupleTableSlot *
+read_row(PlanState *state)
 {
+	ForeignScanState *node = (ForeignScanState *) state;
 	KlusterScan *scan = node->fdw_state;
 	TupleTableSlot *slot = node->ss.ss_ScanTupleSlot;
 	KlusterFetch fetched = KLUSTER_END;
@@ -799,6 +796,15 @@ kluster_iterate_scan(ForeignScanState *node)
 	return ExecClearTuple(slot);
 }
 
+TupleTableSlot *
+kluster_iterate_scan(ForeignScanState *node)
+{
+	const KlusterCandidates *candidates = ((KlusterScan *) node->fdw_state)->candidates;
+
+	return candidates != NULL && candidates->queue != NULL ? kluster_next_queued(candidates->queue, read_row)
+														   : read_row(&node->ss.ps);
+}
+
 void
 kluster_rescan(ForeignScanState *node)
 {
@@ -823,6 +829,8 @@ kluster_end_scan(ForeignScanState *node)
 	if (scan == NULL)
 		return;
 	kluster_abandon_scan(scan);
+	if (scan->candidates != NULL)
+		kluster_end_found_store(scan->candidates->store);
 	kluster_leave_snapshots(scan);
 }
 

@@ -13,10 +13,10 @@
 #include "base/compat.h"
 #include "read/expressions/reliance.h"
 #include "read/expressions/surroundings.h"
+#include "read/locking/candidates.h"
 #include "remote/connection.h"
 #include "read/aggregate_result.h"
 #include "read/query_text.h"
-#include "read/row_lock.h"
 
 typedef struct KlusterScan
 {
@@ -27,12 +27,12 @@ typedef struct KlusterScan
 	KlusterAccess access;
 	int fields; /* attributes that the rows fill */
 	AttrNumber *attributes;
-	KlusterResultKind *kinds;		  /* how the attribute is made of fields of the row */
-	KlusterCodec **codecs;			  /* NULL for the row's number, which becomes its ctid */
-	KlusterResult *result;			  /* NULL: not started */
-	MemoryContext context;			  /* of the result */
-	int level;						  /* of the subtransaction that its statement belongs to */
-	ResourceOwner owner;			  /* of its statement */
+	KlusterResultKind *kinds; /* how the attribute is made of fields of the row */
+	KlusterCodec **codecs;	  /* NULL for the row's number, which becomes its ctid, and for its stamps */
+	KlusterResult *result;	  /* NULL: not started */
+	MemoryContext context;	  /* of the result */
+	int level;				  /* of the subtransaction that its statement belongs to */
+	ResourceOwner owner;	  /* of its statement */
 	KlusterSurroundings surroundings; /* in which its statement has begun */
 	bool is_early;				/* it has started before anybody asked for a row, and nobody has since */
 	KlusterReliance values;		/* of the values that it had then, which can be computed again ... */
@@ -48,12 +48,12 @@ typedef struct KlusterScan
 	struct KlusterLookups *lookups;	  /* NULL: it sends a statement whenever it runs (joins/lookups.h) */
 	struct KlusterMeter *meter;		  /* NULL: EXPLAIN ANALYZE does not run it */
 	struct KlusterPortions *portions; /* NULL: it sends one statement (indexes/portions.h) */
-	bool reads_snapshot;	  /* of its transaction, with which these rows must agree (snapshot_scan.h) */
-	bool is_async;			  /* does not wait for rows ... */
-	bool later;				  /* ... but says that they come later */
-	struct KlusterTurn *turn; /* on its connection, among the scans of an Append (async.c) */
-	MergeAppendState *merge;  /* with whose other scans it starts (partitions/merge.h); NULL: none */
-	bool is_ahead;			  /* it is being started without waiting for the shard */
+	bool shows_version;				  /* as xmin */
+	bool is_async;					  /* does not wait for rows ... */
+	bool later;						  /* ... but says that they come later */
+	struct KlusterTurn *turn;		  /* on its connection, among the scans of an Append (async.c) */
+	MergeAppendState *merge;		  /* with whose other scans it starts (partitions/merge.h); NULL: none */
+	bool is_ahead;					  /* it is being started without waiting for the shard */
 
 	/* Entry in the list of this backend's scans. */
 	dlist_node link;
@@ -137,9 +137,6 @@ extern void kluster_fill_slot(KlusterScan *scan, TupleTableSlot *slot, char **va
 
 /* All scans (KlusterScan) of the statement. */
 extern List *kluster_scans_of(EState *estate);
-
-/* What the statement of the scan counts as for its connection. */
-extern KlusterAccess kluster_access_of(const KlusterScan *scan);
 
 /* NULL if the node is no scan on a shard. */
 extern KlusterScan *kluster_scan_in(const PlanState *node);

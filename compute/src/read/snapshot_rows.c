@@ -156,33 +156,7 @@ select_text(const KlusterRows *rows, const char *columns)
 }
 
 KlusterValueReader *
-kluster_read_values(const KlusterRows *rows, const char *expressions, const AttrNumber *columns, int count)
-{
-	KlusterValueReader *reader = new_reader(expressions, count);
-
-	for (int i = 0; i < count; i++)
-		reader->codecs[i] = codec_of(rows->relid, columns[i]);
-	reader->results = list_make1(
-		kluster_query(kluster_connection(rows->shard, KLUSTER_READ), select_text(rows, expressions)));
-	return reader;
-}
-
-/*
- * Two queries outside of the transaction. The first one also finds the rows of this transaction, and those of a commit that
- * has reached other shards already. The second one finds those whose deletion may be rolled back.
- */
-static void
-read_newest(KlusterValueReader *reader, uint32 shard, const char *sql)
-{
-	char *dirty = psprintf("SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; %s", sql);
-
-	reader->seen = kluster_make_digests();
-	reader->results = list_make1(kluster_query(kluster_ddl_connection(shard), dirty));
-	reader->results = lappend(reader->results, kluster_query(kluster_ddl_connection(shard), sql));
-}
-
-KlusterValueReader *
-kluster_read_keys(const KlusterRows *rows, bool newest)
+kluster_read_keys(const KlusterRows *rows)
 {
 	Bitmapset *keys = kluster_key_columns(rows->relid);
 	KlusterValueReader *reader = new_reader(kluster_key_names(rows->relid), Max(bms_num_members(keys), 1));
@@ -191,12 +165,7 @@ kluster_read_keys(const KlusterRows *rows, bool newest)
 
 	for (int i = 0, key = -1; (key = bms_next_member(keys, key)) >= 0; i++)
 		reader->codecs[i] = codec_of(rows->relid, (AttrNumber) key);
-	if (newest)
-	{
-		kluster_await(connection);
-		read_newest(reader, rows->shard, read.sql);
-		return reader;
-	}
+
 	kluster_require_table_in_snapshot(rows->relid, rows->shard);
 	kluster_before_read(&read);
 	reader->results = list_make1(kluster_query(connection, read.sql));
@@ -353,7 +322,7 @@ kluster_lock_all_unchanged(const KlusterRows *rows, KlusterLocking locking, cons
 
 	if (!kluster_has_row_keys(rows->relid))
 		return kluster_lock_unchanged(rows, locking, clause);
-	reader = kluster_read_keys(rows, false);
+	reader = kluster_read_keys(rows);
 	while ((portion.condition = kluster_next_keys(reader)) != NULL)
 		found = kluster_lock_unchanged(&portion, locking, clause) || found;
 	return found;

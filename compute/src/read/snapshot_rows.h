@@ -42,21 +42,14 @@ extern Bitmapset *kluster_unique_columns(Oid relid);
 /* Reads values of some columns in portions. */
 typedef struct KlusterValueReader KlusterValueReader;
 
-/* `expressions`: MySQL text of values of the types of these columns. Rows with a NULL are left out. */
-extern KlusterValueReader *
-kluster_read_values(const KlusterRows *rows, const char *expressions, const AttrNumber *columns, int count);
-
 /* The next portion, as texts like (1,'x'); NIL at the end. It is valid until the next call. */
 extern List *kluster_next_values(KlusterValueReader *reader);
 
 /* The condition that the columns ("`a`,`b`") have one of the values. */
 extern char *kluster_has_values(const char *columns, const List *values);
 
-/*
- * The keys of the rows that match in the snapshot. With `newest`: of those that match now, or may when their transaction
- * ends. The caller must make sure that no further ones are added.
- */
-extern KlusterValueReader *kluster_read_keys(const KlusterRows *rows, bool newest);
+/* The keys of the rows that match in the snapshot. */
+extern KlusterValueReader *kluster_read_keys(const KlusterRows *rows);
 
 /* The condition for the next portion of keys; NULL at the end. It is valid until the next call. */
 extern char *kluster_next_keys(KlusterValueReader *reader);

@@ -8,6 +8,7 @@
 #include "executor/executor.h"
 
 #include "base/quote.h"
+#include "read/locking/lock_text.h"
 #include "read/relation.h"
 #include "read/snapshot_rows.h"
 #include "read/snapshot_scan.h"
@@ -41,31 +42,41 @@ rows_of(const KlusterScan *scan, const char *sql)
 						   kluster_find_outside(sql, " FROM ") + strlen(" FROM "));
 }
 
-/*
- * For a foreign key: a locking read, as in READ COMMITTED. If few rows match, it names their keys, and so locks no others.
- * `plain`: the statement without `clause`.
- */
+/* For a foreign key: a locking read, which finds the newest rows. If few match, it names their keys, and so locks no others. */
 static const char *
-for_newest_rows(const KlusterScan *scan, const char *plain, const char *clause)
+for_newest_rows(const KlusterScan *scan, const char *plain)
 {
+	KlusterRowLocker *locker = scan->candidates->locker;
+	const char *clause = kluster_lock_clause(locker->strength, LockWaitBlock);
 	KlusterRows rows = rows_of(scan, plain);
-	KlusterValueReader *reader;
-	const char *keys;
+	KlusterFinder *finder =
+		kluster_find_rows(locker, &(KlusterRowSearch){.condition = rows.condition, .needs_newest = true});
+	const List *found = kluster_next_found(finder);
 	bool is_complete = true;
 
-	if (!kluster_has_row_keys(rows.relid))
-		return psprintf("%s%s", plain, clause);
-	reader = kluster_read_keys(&rows, true);
-	keys = kluster_next_keys(reader);
-	keys = keys == NULL ? "FALSE" : pstrdup(keys);
-	while (kluster_next_keys(reader) != NULL)
+	/* A change still compares them with the snapshot. */
+	scan->candidates->are_locked = !locker->is_for_change;
+	while (kluster_next_found(finder) != NIL)
 		is_complete = false;
 	if (!is_complete)
 		return psprintf("%s%s", plain, clause);
 	return psprintf("SELECT /*+ %s */%s FROM %s WHERE %s AND (%s)%s", kluster_key_hint(&rows),
 					pnstrdup(plain + strlen("SELECT"),
 							 kluster_find_outside(plain, " FROM ") - plain - strlen("SELECT")),
-					rows.table, keys, rows.condition, clause);
+					rows.table,
+					found == NIL ? "FALSE" : kluster_found_condition(locker, found, KLUSTER_BY_KEY),
+					rows.condition, clause);
+}
+
+/* Two transactions that have read a row with shared locks cannot both go on to change it. */
+static const char *
+with_locks(const KlusterScan *scan, const KlusterConnection *connection, const char *sql)
+{
+	if (scan->candidates != NULL && scan->portions == NULL)
+		return kluster_locking_query(sql, kluster_lock_clause(scan->candidates->locker->strength,
+															  scan->candidates->locker->policy));
+	/* A remote transaction that has written keeps its snapshot when the transaction goes on with locks. */
+	return connection->has_snapshot ? kluster_locking_query(sql, " FOR SHARE") : sql;
 }
 
 static void
@@ -85,39 +96,18 @@ note_read(const KlusterScan *scan, const char *sql)
 	kluster_before_read(&read);
 }
 
-/* Returns false if the scan has to lock its rows itself, because they cannot be found again. */
-static bool
-locks_later(KlusterScan *scan)
-{
-	EState *estate = scan->node->ss.ps.state;
-	ForeignScan *plan = (ForeignScan *) scan->node->ss.ps.plan;
-	const ExecRowMark *mark = ExecFindRowMark(estate, plan->scan.scanrelid, true);
-	MemoryContext caller;
-
-	if (mark == NULL || mark->strength == LCS_NONE || scan->candidates != NULL)
-		return true;
-	caller = MemoryContextSwitchTo(estate->es_query_cxt);
-	scan->candidates =
-		kluster_begin_candidates(scan->node->ss.ss_currentRelation,
-								 list_nth(plan->fdw_private, KLUSTER_SCAN_SNAPSHOT_CANDIDATES));
-	MemoryContextSwitchTo(caller);
-	return scan->candidates != NULL;
-}
-
 const char *
 kluster_isolate_scan(KlusterScan *scan, KlusterConnection *connection, const char *sql)
 {
 	const char *clause = kluster_find_outside(sql, " FOR ");
 	const char *plain = pnstrdup(sql, clause - sql);
 
-	/* A remote transaction that has written keeps its snapshot when the transaction goes on with locks. */
 	if (!kluster_uses_snapshots())
-		return connection->has_snapshot && *clause == '\0' ? kluster_locking_query(sql, " FOR SHARE") : sql;
+		return *clause == '\0' ? with_locks(scan, connection, sql) : sql;
 	if (kluster_needs_newest_rows(scan->node->ss.ps.state) && (*clause != '\0' || scan->candidates != NULL))
-		return for_newest_rows(scan, plain, *clause == '\0' ? " FOR SHARE" : clause);
+		return scan->candidates == NULL ? sql : for_newest_rows(scan, plain);
 	note_read(scan, plain);
-	scan->reads_snapshot = true;
-	if (*clause != '\0' && !locks_later(scan))
+	if (*clause != '\0')
 	{
 		KlusterRows rows = rows_of(scan, sql);
 

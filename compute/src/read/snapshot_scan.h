@@ -10,7 +10,7 @@
 /* For a statement whose nodes are ready: takes the snapshots of the transaction, if it is the first one. */
 extern void kluster_start_isolation(EState *estate);
 
-/* The statement to send on this connection instead of `sql`. It may give the scan candidates (row_lock.h). */
+/* The statement to send on this connection instead of `sql`. */
 extern const char *kluster_isolate_scan(KlusterScan *scan, KlusterConnection *connection, const char *sql);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "access/sysattr.h"
 #include "catalog/heap.h"
+#include "catalog/pg_type.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "parser/parsetree.h"
@@ -21,7 +22,10 @@ refuse(Oid relid, AttrNumber column)
 	ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					errmsg("system column \"%s\" of sharded table \"%s\" cannot be used here",
 						   NameStr(SystemAttributeDefinition(column)->attname), get_rel_name(relid)),
-					column == SelfItemPointerAttributeNumber ? errhint("Use the primary key instead.") : 0));
+					column == SelfItemPointerAttributeNumber ? errhint("Use the primary key instead.") : 0,
+					column == MinTransactionIdAttributeNumber
+						? errhint("It can only be read, and compared with a value that was read.")
+						: 0));
 }
 
 static bool
@@ -50,6 +54,58 @@ read_columns(PlannerInfo *root, RelOptInfo *rel)
 	return used;
 }
 
+static bool
+has_version(Node *node, void *context)
+{
+	if (node != NULL && IsA(node, Var))
+		return ((Var *) node)->varattno == MinTransactionIdAttributeNumber;
+	return expression_tree_walker(node, has_version, NULL);
+}
+
+bool
+kluster_shows_version(const ForeignScan *plan)
+{
+	return plan->fsSystemCol && (has_version((Node *) plan->scan.plan.targetlist, NULL) ||
+								 has_version((Node *) plan->scan.plan.qual, NULL));
+}
+
+static bool
+is_about_transactions(Oid function, void *context)
+{
+	return function == F_AGE_XID || function == F_TXID_CURRENT || function == F_TXID_CURRENT_IF_ASSIGNED ||
+		   function == F_PG_XACT_COMMIT_TIMESTAMP || function == F_PG_XACT_COMMIT_TIMESTAMP_ORIGIN ||
+		   get_func_rettype(function) == XID8OID;
+}
+
+/* An xid has no order, so those who want one make a number of its text. */
+static bool
+needs_real_ids(Node *node, void *context)
+{
+	const CoerceViaIO *inner =
+		node != NULL && IsA(node, CoerceViaIO) ? (CoerceViaIO *) ((CoerceViaIO *) node)->arg : NULL;
+
+	if (node == NULL)
+		return false;
+	if (check_functions_in_node(node, is_about_transactions, NULL) ||
+		(inner != NULL && IsA(inner, CoerceViaIO) && exprType((Node *) inner->arg) == XIDOID))
+		return true;
+	if (IsA(node, Query))
+		return query_tree_walker((Query *) node, needs_real_ids, NULL, 0);
+	return expression_tree_walker(node, needs_real_ids, NULL);
+}
+
+static bool
+has_column(const PlannerInfo *root, Oid relid, AttrNumber column)
+{
+	if (column != MinTransactionIdAttributeNumber)
+		return column == TableOidAttributeNumber ||
+			   (column == SelfItemPointerAttributeNumber && kluster_table(relid)->row_column != NULL);
+	for (; root != NULL; root = root->parent_root)
+		if (needs_real_ids((Node *) root->parse, NULL))
+			return false;
+	return kluster_table(relid)->has_stamps;
+}
+
 void
 kluster_check_system_columns(PlannerInfo *root, RelOptInfo *rel)
 {
@@ -57,9 +113,8 @@ kluster_check_system_columns(PlannerInfo *root, RelOptInfo *rel)
 	const Bitmapset *read = read_columns(root, rel);
 
 	for (AttrNumber column = FirstLowInvalidHeapAttributeNumber + 1; column < 0; column++)
-		if (column != TableOidAttributeNumber &&
-			bms_is_member(column - FirstLowInvalidHeapAttributeNumber, read) &&
-			(column != SelfItemPointerAttributeNumber || kluster_table(relid)->row_column == NULL))
+		if (bms_is_member(column - FirstLowInvalidHeapAttributeNumber, read) &&
+			!has_column(root, relid, column))
 			refuse(relid, column);
 }
 
@@ -85,9 +140,12 @@ returned_system_columns(const ModifyTable *plan)
 }
 
 bool
-kluster_returns_xmax(const ModifyTable *plan)
+kluster_returns_header(const ModifyTable *plan)
 {
-	return list_member_int(returned_system_columns(plan), MaxTransactionIdAttributeNumber);
+	const List *columns = returned_system_columns(plan);
+
+	return list_member_int(columns, MaxTransactionIdAttributeNumber) ||
+		   list_member_int(columns, MinTransactionIdAttributeNumber);
 }
 
 void
@@ -97,6 +155,8 @@ kluster_check_returning(const ModifyTable *plan, Oid relid)
 
 	foreach(cell, returned_system_columns(plan))
 		if (lfirst_int(cell) != TableOidAttributeNumber &&
+			(lfirst_int(cell) != MinTransactionIdAttributeNumber || !kluster_table(relid)->has_stamps ||
+			 needs_real_ids(linitial(plan->returningLists), NULL)) &&
 			(lfirst_int(cell) != MaxTransactionIdAttributeNumber || plan->operation != CMD_INSERT))
 			refuse(relid, (AttrNumber) lfirst_int(cell));
 }

@@ -1,7 +1,8 @@
 /*
  * system_column.h: PostgreSQL's system columns, for tables on shards.
  *
- * tableoid works. So does ctid in a table without a primary key: it is the number of the row (row_identity.h). The others
+ * tableoid works. So does ctid in a table without a primary key: it is the number of the row (row_identity.h). xmin is its
+ * version (row_stamps.h), which is no id of a transaction. The others
  * are refused. PostgreSQL would give all rows the same value, so a condition such as `ctid IN (SELECT ctid ... LIMIT 1)`
  * would be true for all of them.
  */
@@ -19,10 +20,13 @@ extern void kluster_check_system_columns(PlannerInfo *root, RelOptInfo *rel);
 /* Does the query name the ctid of this table? */
 extern bool kluster_names_ctid(PlannerInfo *root, Index table);
 
-/* Does RETURNING have xmax, by which applications tell inserted rows from updated ones? `plan`: NULL for COPY. */
-extern bool kluster_returns_xmax(const ModifyTable *plan);
+/* Does the scan use the xmin of its rows? */
+extern bool kluster_shows_version(const ForeignScan *plan);
 
-/* Raises an error if RETURNING has a system column of the changed table, other than tableoid and the xmax of an INSERT. */
+/* Does RETURNING have xmin, or xmax, by which applications tell inserted rows from updated ones? `plan`: NULL for COPY. */
+extern bool kluster_returns_header(const ModifyTable *plan);
+
+/* Raises an error if RETURNING has a system column of the changed table, other than tableoid, xmin and the xmax of an INSERT. */
 extern void kluster_check_returning(const ModifyTable *plan, Oid relid);
 
 /* Refuses a call of currtid2(), which would raise an internal error. */

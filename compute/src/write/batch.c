@@ -12,6 +12,7 @@
 #include "utils/rel.h"
 
 #include "base/settings.h"
+#include "read/locking/stamps.h"
 #include "table/foreign_key.h"
 #include "table/foreign_key_entry.h"
 #include "table/table_shape.h"
@@ -46,12 +47,14 @@ struct KlusterBatch
 	List *copies;				  /* of the new rows; NIL for a DELETE */
 	KlusterAssignment **assigned; /* for each written column; NULL while no row changes it */
 	Bitmapset *changed;
+	List *births;  /* an expression for each row (stamps.h) ... */
+	char *rebirth; /* ... which is this one if a key changes; NULL: none does */
 	bool unchecked;
 	Size text_bytes;
 	Size copied_bytes;
 };
 
-/* FOR UPDATE skips the rows that other parts of its statement have changed, and it asks the shard for them (row_lock.h). */
+/* FOR UPDATE skips the rows that other parts of its statement have changed, and it asks the shard for them (candidates.h). */
 static bool
 locks_beside(const PlannedStmt *statement, Oid relid)
 {
@@ -74,6 +77,7 @@ kluster_begin_batch(KlusterModify *modify)
 	Oid relid = RelationGetRelid(modify->relation);
 
 	batch->modify = modify;
+	modify->protected = kluster_protected_columns(relid);
 	batch->most_rows = !kluster_is_managed(relid) || locks_beside(modify->estate->es_plannedstmt, relid)
 						   ? 1
 						   : kluster_batch_size;
@@ -144,6 +148,30 @@ add_literals(KlusterBatch *batch, int number)
 }
 
 static void
+add_birth(KlusterBatch *batch, bool changes_key)
+{
+	if (changes_key && batch->rebirth == NULL)
+		batch->rebirth = kluster_rebirth_text(kluster_row_locker(RelationGetRelid(batch->modify->relation),
+																 "r0", LCS_FORUPDATE),
+											  NULL);
+	batch->births = lappend(batch->births, changes_key ? batch->rebirth : KLUSTER_BIRTH);
+}
+
+static void
+assign_stamps(KlusterBatch *batch)
+{
+	KlusterAssignment *stamps = palloc(sizeof(KlusterAssignment) * 2);
+	char *version = psprintf("%u", kluster_own_version());
+
+	stamps[0] = (KlusterAssignment){KLUSTER_BIRTH, batch->births};
+	stamps[1] = (KlusterAssignment){KLUSTER_ROW_VERSION, NIL};
+	for (int i = 0; i < list_length(batch->births); i++)
+		stamps[1].literals = lappend(stamps[1].literals, version);
+	batch->rows.assignments =
+		batch->rebirth == NULL ? list_make1(&stamps[1]) : list_make2(&stamps[0], &stamps[1]);
+}
+
+static void
 add_values(KlusterBatch *batch, const KlusterRowChange *change)
 {
 	HeapTuple copy = ExecCopySlotHeapTuple(change->after);
@@ -154,6 +182,8 @@ add_values(KlusterBatch *batch, const KlusterRowChange *change)
 	batch->copies = lappend(batch->copies, copy);
 	batch->copied_bytes += copy->t_len;
 	batch->changed = bms_add_members(batch->changed, change->changed);
+	if (batch->modify->table->has_stamps)
+		add_birth(batch, bms_overlap(change->changed, batch->modify->protected));
 	ExecStoreHeapTuple(copy, batch->slot, false);
 	foreach(cell, batch->modify->columns)
 		if (bms_overlap(((const KlusterWrittenColumn *) lfirst(cell))->sources, batch->changed))
@@ -236,8 +266,9 @@ list_assignments(KlusterBatch *batch, const Bitmapset *primary)
 	List *last = NIL;
 	const ListCell *cell;
 
-	/* Rows that stay as they are must still be compared with the snapshot. */
-	if (batch->changed == NULL)
+	if (batch->births != NIL)
+		assign_stamps(batch);
+	else if (batch->changed == NULL)
 		add_literals(batch, 0);
 	foreach(cell, batch->modify->columns)
 	{

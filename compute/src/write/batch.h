@@ -1,7 +1,7 @@
 /*
  * batch.h: collects the rows of an UPDATE, a DELETE or an upsert, and changes many of them in one statement (batch_text.h).
  *
- * The rows are locked already, or get compared with the snapshot when they are sent. So the outcome of a change is known when it is
+ * The rows are locked already. So the outcome of a change is known when it is
  * collected, unless the statement fails. pending.h says when a batch is sent before it is full.
  *
  * If a key refuses a batch, its rows are sent one by one, so that the error is about the right row and has its values.

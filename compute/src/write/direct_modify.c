@@ -7,6 +7,7 @@
 #include "access/table.h"
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
+#include "foreign/fdwapi.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/appendinfo.h"
@@ -19,6 +20,7 @@
 #include "utils/partcache.h"
 #include "utils/rel.h"
 
+#include "read/locking/lock_plan.h"
 #include "table/keys/overflow.h"
 #include "write/changed_rows.h"
 #include "write/deferral.h"
@@ -27,7 +29,6 @@
 #include "write/inner_changes.h"
 #include "write/modify.h"
 #include "base/quote.h"
-#include "read/indexes/locking_search.h"
 #include "read/joins/explain_work.h"
 #include "read/own_changes.h"
 #include "read/relation.h"
@@ -40,6 +41,7 @@
 #include "table/deferrable_key.h"
 #include "write/modify_state.h"
 #include "write/pending.h"
+#include "write/searched_change.h"
 #include "write/targets.h"
 
 /* The items of fdw_private. */
@@ -51,7 +53,7 @@ typedef enum DirectItem
 	DIRECT_ASSIGNED, /* attribute numbers ... */
 	DIRECT_HOLES,	 /* ... and for each the hole that has its value; -1: it depends on the row */
 	DIRECT_INDEXES,	 /* OIDs, for EXPLAIN */
-	DIRECT_SAFEGUARD /* read/indexes/moving_rows.h */
+	DIRECT_LOCKS	 /* read/locking/lock_plan.h; NIL: the table has no keys */
 } DirectItem;
 
 typedef struct Direct
@@ -59,8 +61,10 @@ typedef struct Direct
 	KlusterQuery *query;
 	uint32 shard;
 	bool counts;
-	List *derived;			/* KlusterWrittenColumn */
-	TupleTableSlot *values; /* from which they are computed */
+	List *derived;					 /* KlusterWrittenColumn */
+	TupleTableSlot *values;			 /* from which they are computed */
+	AppendState *partitions;		 /* that the statement changes with this one; NULL: none */
+	KlusterSearchedChange *searched; /* NULL: not begun */
 } Direct;
 
 /* The scan of the table directly below the ModifyTable; NULL if there is another node between them. */
@@ -354,7 +358,7 @@ kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 		scan->fdw_private = list_concat(list_make5(kluster_text_node(&text), makeInteger((int) remote->shard),
 												   makeInteger(plan->canSetTag), attributes, holes),
 										list_make2(list_nth(scan->fdw_private, KLUSTER_SCAN_INDEXES),
-												   list_nth(scan->fdw_private, KLUSTER_SCAN_SAFEGUARD)));
+												   list_nth(scan->fdw_private, KLUSTER_SCAN_CANDIDATES)));
 		/* Changes must run in sequence. */
 		scan->scan.plan.async_capable = false;
 		scan->scan.plan.lefttree = NULL;
@@ -418,40 +422,97 @@ kluster_begin_direct(ForeignScanState *node, int flags)
 	node->fdw_state = direct;
 }
 
+/* NULL if the node is something else. */
+static Direct *
+direct_in(PlanState *node)
+{
+	ForeignScanState *scan = (ForeignScanState *) node;
+
+	return IsA(node, ForeignScanState) && scan->fdwroutine->IterateDirectModify == kluster_iterate_direct &&
+				   ((ForeignScan *) node->plan)->operation != CMD_SELECT
+			   ? scan->fdw_state
+			   : NULL;
+}
+
+void
+kluster_link_direct(ModifyTableState *state)
+{
+	AppendState *append = (AppendState *) outerPlanState(state);
+
+	for (int i = 0; IsA(append, AppendState) && i < append->as_nplans; i++)
+		if (direct_in(append->appendplans[i]) != NULL)
+			direct_in(append->appendplans[i])->partitions = append;
+}
+
+static KlusterSearchedChange *
+begin_change(ForeignScanState *node)
+{
+	const ForeignScan *plan = (ForeignScan *) node->ss.ps.plan;
+	const List *locks = list_nth(plan->fdw_private, DIRECT_LOCKS);
+	Direct *direct = node->fdw_state;
+	KlusterChange change = {
+		.shard = direct->shard,
+		.relation = RelationGetRelid(node->resultRelInfo->ri_RelationDesc),
+		.operation = plan->operation,
+		.estate = node->ss.ps.state,
+		.sql = statement_text(direct, node),
+	};
+
+	direct->searched =
+		kluster_begin_searched(&change, locks == NIL ? NULL : strVal(list_nth(locks, KLUSTER_LOCK_ALIAS)),
+							   list_nth(plan->fdw_private, DIRECT_ASSIGNED));
+	return direct->searched;
+}
+
+/* For all partitions that are left, because their rows must be found before the first wait. */
+static void
+begin_changes(ForeignScanState *node)
+{
+	const AppendState *append = ((Direct *) node->fdw_state)->partitions;
+	MemoryContext caller = MemoryContextSwitchTo(node->ss.ps.state->es_query_cxt);
+	List *changes = append == NULL ? list_make1(begin_change(node)) : NIL;
+
+	for (int i = -1; append != NULL && (i = bms_next_member(append->as_valid_subplans, i)) >= 0;)
+		if (direct_in(append->appendplans[i]) != NULL)
+			changes = lappend(changes, begin_change((ForeignScanState *) append->appendplans[i]));
+	if (list_length(changes) > 1)
+		kluster_find_together(changes);
+	MemoryContextSwitchTo(caller);
+}
+
+static uint64
+execute(ForeignScanState *node, Direct *direct)
+{
+	const List *locks = list_nth(((ForeignScan *) node->ss.ps.plan)->fdw_private, DIRECT_LOCKS);
+	const KlusterChange *change = &direct->searched->change;
+	List *outer = kluster_outer_modifies(change->estate, change->relation);
+	bool defers = kluster_must_defer(change->estate, change->relation, change->operation) && !direct->counts;
+	uint64 affected;
+
+	/* By a trigger before the statement, or a function in one of its values. The shard would change these rows too. */
+	if (kluster_is_changed_since(change->relation, change->estate->es_output_cid + 1))
+		kluster_refuse_own_changes(change->relation);
+	kluster_send_collected(change->estate);
+	if (outer != NIL)
+		kluster_note_inner_statement(outer, change->sql);
+	if (defers)
+		return kluster_change_searched(direct->searched, true);
+	kluster_send_deferred(change->estate);
+	if (locks != NIL &&
+		kluster_attempt_searched(direct->searched, intVal(list_nth(locks, KLUSTER_LOCK_FLAGS)), &affected))
+		return affected;
+	return kluster_change_searched(direct->searched, false);
+}
+
 TupleTableSlot *
 kluster_iterate_direct(ForeignScanState *node)
 {
 	Direct *direct = node->fdw_state;
-	const char *sql = statement_text(direct, node);
-	KlusterChange change = {
-		.shard = direct->shard,
-		.relation = RelationGetRelid(node->resultRelInfo->ri_RelationDesc),
-		.operation = ((ForeignScan *) node->ss.ps.plan)->operation,
-		.estate = node->ss.ps.state,
-		.sql = sql,
-	};
-	List *outer = kluster_outer_modifies(change.estate, change.relation);
 	uint64 affected;
-	bool defers = kluster_must_defer(node->ss.ps.state, change.relation, change.operation) && !direct->counts;
 
-	/* By a trigger before the statement, or a function in one of its values. The shard would change these rows too. */
-	if (kluster_is_changed_since(change.relation, change.estate->es_output_cid + 1))
-		kluster_refuse_own_changes(change.relation);
-	kluster_send_collected(node->ss.ps.state);
-	change.hint =
-		kluster_guard_change(node,
-							 list_nth(((ForeignScan *) node->ss.ps.plan)->fdw_private, DIRECT_SAFEGUARD),
-							 sql);
-	if (outer != NIL)
-		kluster_note_inner_statement(outer, sql);
-	if (defers)
-	{
-		kluster_defer(node->ss.ps.state, &change);
-		return ExecClearTuple(node->ss.ss_ScanTupleSlot);
-	}
-	kluster_send_deferred(node->ss.ps.state);
-	kluster_hold_referencing_rows(node, sql);
-	affected = kluster_change(&change);
+	if (direct->searched == NULL)
+		begin_changes(node);
+	affected = execute(node, direct);
 	if (direct->counts)
 		node->ss.ps.state->es_processed += affected;
 	if (node->ss.ps.instrument != NULL)

@@ -16,6 +16,7 @@
 #include "base/compat.h"
 #include "constraints/after_trigger.h"
 #include "constraints/index_guard.h"
+#include "read/locking/stamps.h"
 #include "read/row_digest.h"
 #include "table/keys/key_form.h"
 #include "write/changed_rows.h"
@@ -232,6 +233,9 @@ start_text(KlusterModify *modify, StringInfo out, const char *verb)
 			appendStringInfoChar(out, ',');
 		kluster_append_identifier(out, ((KlusterWrittenColumn *) lfirst(cell))->name);
 	}
+	if (modify->birth != NULL)
+		appendStringInfo(out, "%s`" KLUSTER_BIRTH "`,`" KLUSTER_ROW_VERSION "`",
+						 modify->columns == NIL ? "" : ",");
 	appendStringInfoString(out, ") VALUES ");
 }
 
@@ -240,7 +244,9 @@ kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *
 {
 	prepare_conflicts(modify, plan, target);
 	kluster_begin_stored_rows(modify);
-	modify->returns_xmax = kluster_returns_xmax(plan);
+	if (modify->table->has_stamps)
+		modify->birth = psprintf(INT64_FORMAT, kluster_new_birth());
+	modify->returns_header = kluster_returns_header(plan);
 	/*
 	 * Rows are not collected if there are triggers, which must see the earlier rows, or if conflicts must be
 	 * counted.
@@ -431,6 +437,9 @@ append_row(KlusterModify *modify, StringInfo start, TupleTableSlot *slot)
 			appendStringInfoChar(out, ',');
 		append_column(modify, lfirst(cell), slot);
 	}
+	if (modify->birth != NULL)
+		appendStringInfo(out, "%s%s,%u", modify->columns == NIL ? "" : ",", modify->birth,
+						 kluster_own_version());
 	appendStringInfoChar(out, ')');
 	add_search(modify, slot);
 	add_conditions(modify, slot);
@@ -640,12 +649,13 @@ kluster_insert(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 		kluster_pass_guards(kluster_inserter(target)->guards, slot, NULL, estate);
 		kluster_queue_early_triggers(first->early, first->owner, target, NULL, slot);
 	}
-	if (stored == NULL || !kluster_inserter(target)->returns_xmax)
+	if (stored == NULL || !kluster_inserter(target)->returns_header)
 		return stored;
 	/* As in PostgreSQL, a row that ON CONFLICT has updated keeps the lock of this transaction. */
 	returned = ExecCopySlot(ExecGetReturningSlot(estate, target), stored);
 	HeapTupleHeaderSetXmax(ExecFetchSlotHeapTuple(returned, true, NULL)->t_data,
 						   stored == slot ? InvalidTransactionId : GetCurrentTransactionId());
+	kluster_show_version(returned, kluster_own_version());
 	return returned;
 }
 

@@ -23,6 +23,7 @@
 #include "base/compat.h"
 #include "constraints/after_trigger.h"
 #include "constraints/index_guard.h"
+#include "read/locking/stamps.h"
 #include "table/table_shape.h"
 #include "table/watched_action.h"
 #include "write/batch.h"
@@ -162,6 +163,7 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 	kluster_check_returning((ModifyTable *) state->ps.plan, RelationGetRelid(target->ri_RelationDesc));
 	modify = kluster_new_modify(state->ps.state, target,
 								written_columns(state, target->ri_RelationDesc, linitial(private)));
+	modify->returns_header = kluster_returns_header((ModifyTable *) state->ps.plan);
 	modify->state = state;
 	modify->owner = state;
 	target->ri_FdwState = modify;
@@ -412,6 +414,15 @@ check_indexes(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan
 	MemoryContextSwitchTo(caller);
 }
 
+/* PostgreSQL gives a foreign table its rows in slots for heap tuples. */
+static TupleTableSlot *
+with_version(const KlusterModify *modify, TupleTableSlot *row, TransactionId version)
+{
+	if (row != NULL && modify->returns_header)
+		kluster_show_version(row, version);
+	return row;
+}
+
 TupleTableSlot *
 kluster_update(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, TupleTableSlot *plan_slot)
 {
@@ -429,7 +440,7 @@ kluster_update(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	{
 		MemoryContextSwitchTo(caller);
 		/* The other partition checks the policies, after its triggers. */
-		return move_row(modify, target, slot, plan_slot);
+		return with_version(modify, move_row(modify, target, slot, plan_slot), kluster_own_version());
 	}
 	kluster_check_policies(modify, target, slot, WCO_RLS_UPDATE_CHECK);
 	kluster_check_row(modify, target, slot, estate);
@@ -442,7 +453,7 @@ kluster_update(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	kluster_note_stored(modify, slot);
 	kluster_capture_change(modify, target, plan_slot, slot);
 	log_references(modify, target, plan_slot, slot, unchecked);
-	return slot;
+	return with_version(modify, slot, kluster_own_version());
 }
 
 /* With RETURNING, the subplan has read the whole row. */
@@ -470,7 +481,7 @@ kluster_delete(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	kluster_capture_change(modify, target, plan_slot, NULL);
 	log_references(modify, target, plan_slot, NULL, unchecked);
 	store_deleted_row(modify, slot, plan_slot);
-	return slot;
+	return modify->candidates == NULL ? slot : with_version(modify, slot, modify->identity->locked->version);
 }
 
 void

@@ -47,6 +47,7 @@ extern void kluster_execute_rest(EState *estate);
 extern bool kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subplan);
 extern void kluster_begin_direct(ForeignScanState *node, int flags);
 extern TupleTableSlot *kluster_iterate_direct(ForeignScanState *node);
+extern void kluster_link_direct(ModifyTableState *state);
 extern void kluster_end_direct(ForeignScanState *node);
 extern void kluster_explain_direct(ForeignScanState *node, ExplainState *explain);
 

@@ -55,14 +55,19 @@ typedef struct KlusterModify
 	HTAB *inner;		/* inner_changes.h; NULL: none */
 	SubTransactionId running_in; /* InvalidSubTransactionId: it has changed all its rows */
 	KlusterIdentity *identity;
+	struct KlusterCandidates
+		*candidates;	  /* of its scan (recheck.h); NULL: the scan locks the rows, or there is none */
+	const List *assigned; /* attribute numbers, in the order of the plan */
+	Bitmapset *protected; /* kluster_protected_columns(), if it can update rows */
+	char *birth;		  /* of the next new row, in MySQL; NULL: the table has no stamps */
 	KlusterIdentity *stored_key;	 /* for kluster_note_stored(); NULL: the rows are not recorded */
 	struct KlusterRowReader *reader; /* stored_row.h; NULL: not needed yet */
 	EState *estate;
 	ModifyTableState *state; /* NULL for COPY and rows that are routed */
 	ModifyTableState *owner; /* the same, but never NULL */
 	struct KlusterModify
-		*inserter; /* for rows that UPDATE moves into this table while it also updates it; NULL: none */
-	bool returns_xmax;
+		*inserter;		 /* for rows that UPDATE moves into this table while it also updates it; NULL: none */
+	bool returns_header; /* kluster_returns_header() */
 	bool scans_started;
 	bool defers;			  /* changes wait for the end of the statement (deferral.h) */
 	bool has_triggers;		  /* they may look at the table, so new rows are not collected */

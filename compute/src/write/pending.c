@@ -26,6 +26,7 @@
 #include "write/modify_state.h"
 #include "write/pending.h"
 #include "write/proposal.h"
+#include "write/recheck.h"
 
 /* A running statement that changes rows. */
 typedef struct Writer
@@ -298,7 +299,7 @@ may_send_early(const ModifyTableState *node)
 	return false;
 }
 
-/* The filter comes second, because it must look at a row when its turn has come, not when it is read. */
+/* The filter comes last, because it must look at a row when its turn has come, not when it is read. */
 static void
 prepare_part(PlanState *node, KlusterCalls calls)
 {
@@ -307,6 +308,8 @@ prepare_part(PlanState *node, KlusterCalls calls)
 	if (calls.volatiles == 0 && may_send_early((ModifyTableState *) node) &&
 		(calls.stables > 0 || kluster_has_repeated_scan(outerPlanState(node))))
 		kluster_read_ahead_with_draws(outerPlanState(node));
+	kluster_link_direct((ModifyTableState *) node);
+	kluster_lock_before_change((ModifyTableState *) node, calls);
 	kluster_skip_changed_rows((ModifyTableState *) node);
 	if (calls.volatiles == 0)
 		kluster_read_proposals_ahead((ModifyTableState *) node);

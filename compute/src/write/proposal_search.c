@@ -163,7 +163,7 @@ lock_newest(Search *search, const KlusterRows *rows)
 static void
 lock_in_snapshot(Search *search, const KlusterRows *rows)
 {
-	KlusterValueReader *reader = kluster_read_keys(rows, false);
+	KlusterValueReader *reader = kluster_read_keys(rows);
 	KlusterRows portion = *rows;
 	const char *keys;
 

@@ -15,6 +15,8 @@
 #include "foreign/fdwapi.h"
 #include "utils/rel.h"
 
+#include "read/locking/candidates.h"
+#include "read/locking/stamps.h"
 #include "write/modify.h"
 #include "write/row_movement.h"
 
@@ -103,6 +105,19 @@ return_stored(KlusterModify *modify, TupleTableSlot *returned, TupleTableSlot *s
 	ExecMaterializeSlot(returned);
 }
 
+/* Those who wait for the row find it by its lineage. An inserter of an UPDATE gets no other rows. */
+static void
+pass_birth(const KlusterModify *modify, KlusterModify *inserter)
+{
+	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
+
+	pfree(inserter->birth);
+	inserter->birth =
+		MemoryContextStrdup(modify->estate->es_query_cxt,
+							kluster_rebirth_text(modify->candidates->locker, modify->identity->locked));
+	MemoryContextSwitchTo(caller);
+}
+
 bool
 kluster_store_moved(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
 {
@@ -125,6 +140,8 @@ kluster_store_moved(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot
 	map = kluster_map_to_partition(partition, estate);
 	if (map != NULL)
 		row = execute_attr_map_slot(map->attrMap, row, partition->ri_PartitionTupleSlot);
+	if (kluster_inserter(partition)->birth != NULL && modify->table->has_stamps)
+		pass_birth(modify, kluster_inserter(partition));
 	if (!insert(estate, partition, row))
 		return false;
 	modify->moved_to = RelationGetRelid(partition->ri_RelationDesc);

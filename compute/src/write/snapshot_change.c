@@ -1,9 +1,4 @@
-/*
- * snapshot_change.c: locks the rows of an UPDATE or DELETE by their keys, and then changes them by their keys.
- *
- * The foreign keys of a shard work on the newest rows. So the rows that their actions will change are compared with the
- * snapshot too, and a referenced row must exist both now and in the snapshot.
- */
+/* snapshot_change.c: the conflicts with a snapshot that no lock by a primary key has found (read/locking/locker.h). */
 #include "postgres.h"
 
 #include "access/xact.h"
@@ -23,11 +18,6 @@
 #include "write/snapshot_change.h"
 #include "write/unchecked.h"
 
-/* MySQL follows actions through this many tables. */
-#define MOST_LEVELS 15
-
-static void lock_acted_on(const KlusterRows *rows, const KlusterChangeText *text, int level);
-
 bool
 kluster_changes_snapshot(const KlusterChange *change)
 {
@@ -35,156 +25,6 @@ kluster_changes_snapshot(const KlusterChange *change)
 		return false;
 	kluster_require_snapshot(kluster_reading_shard(change->shard));
 	return kluster_uses_snapshots();
-}
-
-/* The foreign keys that shards enforce from and to the table, as KlusterForeignKey. */
-static List *
-shard_keys_of(Oid relid)
-{
-	List *keys = NIL;
-	ListCell *cell;
-
-	foreach(cell, kluster_foreign_keys_of(relid, 0))
-	{
-		KlusterForeignKey *key = kluster_foreign_key(lfirst_oid(cell));
-
-		if (kluster_is_sharded(key->relid) && !kluster_is_compute_key(key->constraint))
-			keys = lappend(keys, key);
-	}
-	return keys;
-}
-
-/* The values that the columns get, as "a,b"; NULL if none of them is assigned. */
-static char *
-new_values(const KlusterChangeText *text, Oid relid, const AttrNumber *columns, int count)
-{
-	StringInfoData values;
-	bool is_assigned = false;
-
-	initStringInfo(&values);
-	for (int i = 0; i < count; i++)
-	{
-		char *name = kluster_column_name(relid, columns[i]);
-		const char *value = kluster_assigned_value(text, name);
-
-		if (i > 0)
-			appendStringInfoChar(&values, ',');
-		if (value == NULL)
-			kluster_append_identifier(&values, name);
-		else
-			appendStringInfoString(&values, value);
-		is_assigned = is_assigned || value != NULL;
-	}
-	return is_assigned ? values.data : NULL;
-}
-
-/* Object mappers assign all columns, but a foreign key only cares about other values. */
-static KlusterRows
-changing_rows(const KlusterRows *rows, const char *columns, const char *values)
-{
-	KlusterRows changing = *rows;
-
-	changing.condition = psprintf("%s AND NOT ((%s) <=> (%s))", rows->condition, columns, values);
-	return changing;
-}
-
-/* What the action does to the referencing rows. Its values are not known, so all count as different. */
-static KlusterChangeText
-effect_of(const KlusterForeignKey *key, bool deletes)
-{
-	KlusterChangeText effect = {.deletes = deletes && key->on_delete == FKCONSTR_ACTION_CASCADE};
-
-	for (int i = 0; !effect.deletes && i < key->count; i++)
-	{
-		effect.targets = lappend(effect.targets, kluster_key_side(key->relid, &key->columns[i], 1).columns);
-		effect.values = lappend(effect.values, "NULL");
-	}
-	return effect;
-}
-
-/* `referenced`: locked rows, so nobody can add a row that refers to them. */
-static void
-lock_referencing(const KlusterForeignKey *key, const KlusterRows *referenced, bool deletes, int level)
-{
-	const char *columns = kluster_key_side(key->referenced, key->referenced_columns, key->count).columns;
-	const char *own = kluster_key_side(key->relid, key->columns, key->count).columns;
-	KlusterValueReader *reader =
-		kluster_read_values(referenced, columns, key->referenced_columns, key->count);
-	KlusterChangeText effect = effect_of(key, deletes);
-	List *values;
-
-	while ((values = kluster_next_values(reader)) != NIL)
-	{
-		KlusterRows rows = kluster_rows_of(key->relid, kluster_has_values(own, values));
-		KlusterValueReader *keys = kluster_read_keys(&rows, true);
-
-		while ((rows.condition = kluster_next_keys(keys)) != NULL)
-			if (kluster_lock_unchanged(&rows, KLUSTER_LOCK_FOR_CHANGE, " FOR UPDATE"))
-				lock_acted_on(&rows, &effect, level + 1);
-	}
-}
-
-static void
-lock_acted_on(const KlusterRows *rows, const KlusterChangeText *text, int level)
-{
-	ListCell *cell;
-
-	foreach(cell, level < MOST_LEVELS ? shard_keys_of(rows->relid) : NIL)
-	{
-		const KlusterForeignKey *key = lfirst(cell);
-		char action = text->deletes ? key->on_delete : key->on_update;
-		const char *values;
-		KlusterRows changing = *rows;
-
-		if (key->referenced != rows->relid || action == FKCONSTR_ACTION_NOACTION ||
-			action == FKCONSTR_ACTION_RESTRICT || !kluster_has_row_keys(key->relid))
-			continue;
-		values = new_values(text, rows->relid, key->referenced_columns, key->count);
-		if (values != NULL)
-			changing =
-				changing_rows(rows,
-							  kluster_key_side(rows->relid, key->referenced_columns, key->count).columns,
-							  values);
-		if (text->deletes || values != NULL)
-			lock_referencing(key, &changing, text->deletes, level);
-	}
-}
-
-/* The new values of the table's own foreign keys, as KlusterKeyValues. */
-static List *
-new_references(const KlusterRows *rows, const KlusterChangeText *text)
-{
-	List *references = NIL;
-	ListCell *cell;
-
-	foreach(cell, text->deletes ? NIL : shard_keys_of(rows->relid))
-	{
-		KlusterForeignKey *key = lfirst(cell);
-		const char *assigned =
-			key->relid == rows->relid ? new_values(text, key->relid, key->columns, key->count) : NULL;
-		KlusterRows changing;
-		KlusterValueReader *reader;
-		KlusterKeyValues *values;
-		List *portion;
-		ListCell *value;
-
-		if (assigned == NULL)
-			continue;
-		changing =
-			changing_rows(rows, kluster_key_side(key->relid, key->columns, key->count).columns, assigned);
-		reader = kluster_read_values(&changing, assigned, key->columns, key->count);
-		values = palloc0(sizeof(KlusterKeyValues));
-		values->key = key;
-		initStringInfo(&values->text);
-		while ((portion = kluster_next_values(reader)) != NIL)
-		{
-			foreach(value, portion)
-				appendBinaryStringInfo(&values->text, lfirst(value), (int) strlen(lfirst(value)) + 1);
-			values->count += list_length(portion);
-		}
-		references = lappend(references, values);
-	}
-	return references;
 }
 
 /* The shard would accept a referenced row that is too new, and would report one that was deleted since as a violation. */
@@ -258,85 +98,18 @@ keeps_keys(Oid relid, const KlusterChangeText *text)
 	return true;
 }
 
-/* An UPDATE or DELETE, in its parts. */
-typedef struct Statement
-{
-	const KlusterChange *change;
-	uint64 (*execute)(const KlusterChange *);
-	KlusterChangeText *text;
-	KlusterRows rows;
-	const char *assignments; /* " SET ..."; empty for a DELETE */
-	bool is_unchecked;		 /* the compute node enforces its foreign keys */
-} Statement;
-
-static uint64
-change_rows(const Statement *statement, KlusterChange *change, const KlusterRows *rows)
-{
-	List *references = NIL;
-
-	if (!kluster_lock_unchanged(rows, KLUSTER_LOCK_FOR_CHANGE, " FOR UPDATE"))
-		return 0;
-	if (!statement->is_unchecked)
-	{
-		lock_acted_on(rows, statement->text, 0);
-		references = new_references(rows, statement->text);
-	}
-	change->keeps_keys = keeps_keys(change->relation, statement->text);
-	return execute_with_references(change, references, statement->execute);
-}
-
-/* With its own condition too: this transaction may have changed rows whose newest committed version matches. */
-static uint64
-change_portion(const Statement *statement, const char *keys)
-{
-	KlusterChange change = *statement->change;
-	KlusterRows rows = statement->rows;
-
-	rows.condition = keys;
-	change.sql = psprintf("%s%s%s WHERE %s AND (%s)", statement->text->deletes ? "DELETE FROM " : "UPDATE ",
-						  rows.table, statement->assignments, keys, statement->rows.condition);
-	if (statement->is_unchecked)
-		change.sql = kluster_unchecked_text(change.sql);
-	change.hint = kluster_key_hint(&rows);
-	return change_rows(statement, &change, &rows);
-}
-
-static uint64
-change_portions(const Statement *statement)
-{
-	KlusterValueReader *reader =
-		kluster_read_keys(&statement->rows, kluster_needs_newest_rows(statement->change->estate));
-	MemoryContext scratch =
-		AllocSetContextCreate(CurrentMemoryContext, "kluster portion", ALLOCSET_DEFAULT_SIZES);
-	uint64 affected = 0;
-	const char *keys;
-
-	while ((keys = kluster_next_keys(reader)) != NULL)
-	{
-		MemoryContext caller = MemoryContextSwitchTo(scratch);
-
-		affected += change_portion(statement, keys);
-		MemoryContextSwitchTo(caller);
-		MemoryContextReset(scratch);
-	}
-	return affected;
-}
-
 static uint64
 update_or_delete(const KlusterChange *change, uint64 (*execute)(const KlusterChange *))
 {
-	Statement statement = {.change = change, .execute = execute};
-	const char *sql = kluster_checked_text(change->sql);
-	const char *set = kluster_find_outside(sql, " SET ");
-	KlusterChange whole = *change;
+	const KlusterChangeText *text = kluster_read_change(kluster_checked_text(change->sql));
+	KlusterRows rows = kluster_rows_in(change->relation, text->rows);
+	KlusterChange known = *change;
 
-	statement.is_unchecked = sql != change->sql;
-	statement.text = kluster_read_change(sql);
-	statement.rows = kluster_rows_in(change->relation, statement.text->rows);
-	statement.assignments = pnstrdup(set, kluster_find_outside(set, " WHERE ") - set);
-	if (!change->names_key && kluster_has_row_keys(change->relation))
-		return change_portions(&statement);
-	return change_rows(&statement, &whole, &statement.rows);
+	if (!kluster_has_row_keys(change->relation) &&
+		!kluster_lock_unchanged(&rows, KLUSTER_LOCK_FOR_CHANGE, " FOR UPDATE"))
+		return 0;
+	known.keeps_keys = keeps_keys(change->relation, text);
+	return execute(&known);
 }
 
 uint64

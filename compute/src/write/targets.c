@@ -348,6 +348,28 @@ kluster_change(const KlusterChange *change)
 											: change_all(change);
 }
 
+static bool
+is_locked(KlusterConnection *connection)
+{
+	return kluster_error_code(connection) == KLUSTER_ER_LOCK_NOWAIT ||
+		   kluster_error_code(connection) == ER_DATA_OUT_OF_RANGE || kluster_violates_foreign_key(connection);
+}
+
+bool
+kluster_change_unless_locked(const KlusterChange *change, const char *attempt, uint64 *affected)
+{
+	KlusterConnection *connection = connection_for(change, change->shard, KLUSTER_WRITE);
+	bool is_done = kluster_execute_as(connection, attempt, change->sql, affected, is_locked);
+
+	kluster_blame(connection, NULL);
+	if (is_done && *affected > 0)
+	{
+		check_nothing_cut(connection, change);
+		note(change, *affected);
+	}
+	return is_done;
+}
+
 static void
 change_rows_later(const KlusterChange *change)
 {

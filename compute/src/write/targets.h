@@ -81,6 +81,9 @@ extern void kluster_append_duplicate_failure(StringInfo out, const char *column)
 /* Executes the change. Returns the number of affected rows on one shard. */
 extern uint64 kluster_change(const KlusterChange *change);
 
+/* The same, but sends a text that fails instead of waiting for a lock: by NOWAIT, or by an overflow. Then nothing is changed, and it returns false. */
+extern bool kluster_change_unless_locked(const KlusterChange *change, const char *attempt, uint64 *affected);
+
 /*
  * The same for a change that either affects the expected number of rows or fails. The shards may still
  * execute it when this returns. An error is raised by the next use of the connection or by

@@ -91,7 +91,7 @@ lock_in_snapshot(KlusterModify *modify, const char *key, bool has_conflicted)
 
 	if (kluster_has_row_keys(rows.relid))
 	{
-		KlusterValueReader *reader = kluster_read_keys(&rows, false);
+		KlusterValueReader *reader = kluster_read_keys(&rows);
 
 		rows.condition = kluster_next_keys(reader);
 	}
@@ -157,9 +157,10 @@ collect_update(KlusterModify *modify, HeapTuple existing, TupleTableSlot *before
 
 	(void) kluster_set_add(modify->upsert->touched, identity, (int) strlen(identity));
 	kluster_note_inner_change(modify->outer, identity);
-	if (change.changed == NULL)
+	if (change.changed == NULL && !modify->table->has_stamps)
 		return false;
-	kluster_pass_guards(modify->guards, after, change.changed, modify->estate);
+	if (change.changed != NULL)
+		kluster_pass_guards(modify->guards, after, change.changed, modify->estate);
 	change.condition = identity + strlen(" WHERE ");
 	change.unchecked = kluster_takes_over_checks(modify->watched, existing, after);
 	kluster_collect_change(modify->batch, &change);

@@ -3,8 +3,8 @@
  *
  * The parameters are not stored. The result is an ordinary partitioned or mirrored table.
  */
-#ifndef KLUSTER_REQUEST_H
-#define KLUSTER_REQUEST_H
+#ifndef KLUSTER_DISTRIBUTION_REQUEST_H
+#define KLUSTER_DISTRIBUTION_REQUEST_H
 
 #include "postgres.h"
 

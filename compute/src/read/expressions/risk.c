@@ -15,7 +15,7 @@
 
 #include "read/expressions/expression_effects.h"
 #include "read/expressions/risk.h"
-#include "read/row_lock.h"
+#include "read/locking/lock_plan.h"
 #include "read/shippable.h"
 
 typedef struct Survey

@@ -18,7 +18,7 @@
 #include "read/indexes/null_order.h"
 #include "read/indexes/portion_plan.h"
 #include "read/indexes/portions.h"
-#include "read/row_lock.h"
+#include "read/locking/lock_plan.h"
 #include "read/shippable.h"
 #include "read/snapshot_rows.h"
 
@@ -155,7 +155,8 @@ has_window_over_all(const Query *parse)
 bool
 kluster_can_read_ranges(PlannerInfo *root, RelOptInfo *rel)
 {
-	return (!kluster_is_locked(root, rel->relids) || kluster_locks_later(root)) &&
+	return (!kluster_is_locked(root, rel->relids) ||
+			(root->parse->commandType == CMD_SELECT && kluster_locks_later(root, rel))) &&
 		   !contain_volatile_functions((Node *) row_conditions(rel));
 }
 

@@ -7,7 +7,7 @@
  * - The LIMIT counts the rows of the scan. Then it returns none before one statement has brought enough.
  * - The query holds a snapshot (consistent_read.h), or the order is that of the primary key, in which no row can move. Then the scan
  *   leaves out the rows that it has returned. Before the snapshot ends or its transaction changes the table, it reads the rest.
- * - The rows are locked later (row_lock.h), which reads their newest version anyway.
+ * - The rows are locked later (candidates.h), which reads their newest version anyway.
  *
  * Otherwise the scan asks for all rows at once. It also reads statements with several ranges (route_text.h).
  */

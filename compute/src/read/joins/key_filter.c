@@ -346,8 +346,7 @@ with_conditions(const KlusterScan *scan, const char *sql, List *uses)
 		if (condition.form == KLUSTER_KEYS_NOT_SENT)
 			continue;
 		appendStringInfoString(&text, has_where ? " AND " : " WHERE ");
-		/* A locking read must not follow another index than the one that was planned (indexes/locking_search.h). */
-		appendStringInfo(&text, scan->access == KLUSTER_READ ? "%s" : "(%s + 0)", condition.text);
+		appendStringInfoString(&text, condition.text);
 		has_where = true;
 		rows *= condition.share;
 	}

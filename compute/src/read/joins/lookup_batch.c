@@ -14,7 +14,6 @@
 #include "base/assertion.h"
 #include "base/caught.h"
 #include "read/consistent_read.h"
-#include "read/indexes/locking_search.h"
 #include "read/indexes/ranges.h"
 #include "read/joins/lookup_batch.h"
 #include "read/joins/text_map.h"
@@ -98,8 +97,7 @@ isolate(const char *sql, void *argument)
 {
 	KlusterLookupBatch *batch = argument;
 
-	return IsolationUsesXactSnapshot() ? kluster_isolate_scan(batch->scan, batch->connection, sql)
-									   : kluster_locking_search(batch->scan, sql);
+	return kluster_isolate_scan(batch->scan, batch->connection, sql);
 }
 
 static int64
@@ -147,7 +145,7 @@ asking_of(KlusterLookupBatch *batch)
 		.index = index_of(scan),
 		.is_by_statement =
 			scan->lookups->is_by_statement || scan->lookups->has_portions || contain_window_function(targets),
-		.adapt = IsolationUsesXactSnapshot() || scan->access == KLUSTER_WRITE ? isolate : NULL,
+		.adapt = IsolationUsesXactSnapshot() ? isolate : NULL,
 		.argument = batch,
 	};
 
@@ -281,7 +279,7 @@ attempt(KlusterLookupBatch *batch, void (*step)(KlusterLookupBatch *batch))
 		MemoryContextSwitchTo(caller);
 		if ((ERRCODE_TO_CATEGORY(geterrcode()) != ERRCODE_DATA_EXCEPTION &&
 			 geterrcode() != ERRCODE_FEATURE_NOT_SUPPORTED) ||
-			IsolationUsesXactSnapshot() || kluster_access_of(batch->scan) != KLUSTER_READ)
+			IsolationUsesXactSnapshot() || batch->scan->access != KLUSTER_READ)
 			PG_RE_THROW();
 		kluster_dismiss_error(held);
 		if (batch->result != NULL)
@@ -314,7 +312,7 @@ kluster_send_lookup_batch(KlusterLookupBatch *batch)
 	if (batch->statements == NIL ||
 		(list_length(batch->statements) == 1 && !batch->has_repeats && asking.bound == 0))
 		return;
-	batch->connection = kluster_scan_connection(scan, kluster_access_of(scan));
+	batch->connection = kluster_scan_connection(scan, scan->access);
 	batch->request = kluster_make_request(batch->statements, &asking);
 	if (batch->request.count < list_length(batch->statements))
 		scan->lookups->size = batch->request.count;

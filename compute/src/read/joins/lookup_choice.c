@@ -92,7 +92,7 @@ may_ask_ahead(const KlusterScan *scan, const KlusterLoop *loop, const KlusterCon
 
 	if (!is_plain(scan, use) && !can_share_portions(scan, use))
 		return false;
-	if (kluster_access_of(scan) == KLUSTER_READ)
+	if (scan->access == KLUSTER_READ)
 		return needs_all || !may_fail_for_good(scan);
 	return needs_all && !(IsolationUsesXactSnapshot() &&
 						  scan->node->ss.ps.state->es_plannedstmt->commandType == CMD_SELECT);
@@ -161,7 +161,7 @@ keep_constant_rows(KlusterScan *scan, const KlusterConsumer *use)
 {
 	const Plan *plan = scan->node->ss.ps.plan;
 
-	if (scan->lookups != NULL || !scan->repeats || scan->depends || kluster_access_of(scan) != KLUSTER_READ ||
+	if (scan->lookups != NULL || !scan->repeats || scan->depends || scan->access != KLUSTER_READ ||
 		!is_plain(scan, use) || may_fail_for_good(scan) ||
 		plan->plan_rows * plan->plan_width > work_mem * 1024.0)
 		return;
@@ -196,7 +196,7 @@ add_source(KlusterScan *scan, KlusterKeySource *source, List *values, const Klus
 		give_lookups(scan, use);
 		scan->lookups->catches_errors = catches_errors;
 		scan->lookups->may_ask_early = catches_errors && !scan->lookups->has_portions &&
-									   !use->demand.is_partial && kluster_access_of(scan) == KLUSTER_READ;
+									   !use->demand.is_partial && scan->access == KLUSTER_READ;
 	}
 	scan->lookups->sources = lappend(scan->lookups->sources, source);
 	return true;
@@ -261,7 +261,7 @@ kluster_choose_lookups(KlusterScan *scan, const KlusterConsumer *use)
 	}
 	if (loop == NULL && use->loop != NULL)
 		keep_constant_rows(scan, use);
-	if (loop != NULL && kluster_access_of(scan) == KLUSTER_READ)
+	if (loop != NULL && scan->access == KLUSTER_READ)
 		loop = loop_with_keys(loop, &values, use->findings);
 	if (loop == NULL || !may_ask_ahead(scan, loop, use) || !may_read_ahead(loop, use->findings) ||
 		!add_source(scan, source, values, use))

@@ -47,7 +47,7 @@ projects_last(PlanState *node)
 	switch (nodeTag(node))
 	{
 		case T_ForeignScanState:
-			return kluster_scan_in(node) != NULL;
+			return kluster_scan_in(node) != NULL && !kluster_scan_in(node)->shows_version;
 		case T_SeqScanState:
 		case T_IndexScanState:
 		case T_BitmapHeapScanState:

@@ -4,8 +4,8 @@
  * Keys have gaps and crowded parts, so random values would meet some rows much more often than others. Within a small range that
  * begins and ends at a row they are spread more evenly. InnoDB estimates the size of a range from a few pages of its B-tree.
  */
-#ifndef KLUSTER_RANGES_H
-#define KLUSTER_RANGES_H
+#ifndef KLUSTER_STATISTICS_RANGES_H
+#define KLUSTER_STATISTICS_RANGES_H
 
 #include "postgres.h"
 

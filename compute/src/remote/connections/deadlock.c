@@ -202,11 +202,10 @@ void
 kluster_raise_deadlock(const KlusterConnection *connection)
 {
 	kluster_blame_read_locks(connection);
-	ereport(ERROR,
-			(errcode(ERRCODE_T_R_DEADLOCK_DETECTED), errmsg("deadlock detected"),
-			 errdetail("Transaction %s waits on %s for a transaction that waits for it on another server.",
-					   connection->xid, connection->label),
-			 errhint("Run the transaction again.")));
+	ereport(ERROR, (errcode(ERRCODE_T_R_DEADLOCK_DETECTED), errmsg("deadlock detected"),
+					errdetail("Transaction %s waits on %s for a transaction that waits for it.",
+							  connection->xid, connection->label),
+					errhint("Run the transaction again.")));
 }
 
 bool
@@ -227,6 +226,16 @@ kluster_check_deadlock(KlusterConnection *connection)
 	if (kluster_has_several_branches())
 		ask_for_search(true);
 	return true;
+}
+
+void
+kluster_check_wait_aside(const KlusterConnection *connection, TimestampTz since)
+{
+	if (!TimestampDifferenceExceeds(since, GetCurrentTimestamp(), KLUSTER_LOOK_MILLISECONDS))
+		return;
+	if (kluster_is_deadlock_victim(since))
+		kluster_raise_deadlock(connection);
+	ask_for_search(true);
 }
 
 /* The next search may replace the list before their next look. */

@@ -16,6 +16,9 @@ extern void kluster_deadlock_init(void);
  */
 extern bool kluster_check_deadlock(KlusterConnection *connection);
 
+/* The same while another connection waits in place of this one, where InnoDB sees no cycle. */
+extern void kluster_check_wait_aside(const KlusterConnection *connection, TimestampTz since);
+
 extern void kluster_raise_deadlock(const KlusterConnection *connection);
 
 extern bool kluster_has_several_branches(void);

@@ -23,9 +23,6 @@
 /* An administrator killed the session. */
 #define SESSION_WAS_KILLED 3169
 
-/* NOWAIT, and the row is locked. */
-#define ROW_IS_LOCKED 3572
-
 /*
  * The changes of a foreign key would create duplicate keys (with and without the key's name), or affect too
  * many levels.
@@ -78,7 +75,7 @@ sqlstate_of(unsigned int code)
 			/* The table or its index is newer than the snapshot. */
 			return ERRCODE_T_R_SERIALIZATION_FAILURE;
 		case ER_LOCK_WAIT_TIMEOUT:
-		case ROW_IS_LOCKED:
+		case KLUSTER_ER_LOCK_NOWAIT:
 			return ERRCODE_LOCK_NOT_AVAILABLE;
 		case ER_QUERY_INTERRUPTED:
 			return ERRCODE_QUERY_CANCELED;
@@ -207,7 +204,7 @@ conflict_message(unsigned int code)
 			return "deadlock detected";
 		case ER_LOCK_WAIT_TIMEOUT:
 			return "canceling statement due to lock timeout";
-		case ROW_IS_LOCKED:
+		case KLUSTER_ER_LOCK_NOWAIT:
 			return "could not obtain lock on row";
 		default:
 			return NULL;

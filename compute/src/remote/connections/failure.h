@@ -6,6 +6,10 @@
 
 #include "remote/connections/state.h"
 
+/* Errors of MySQL that the client library does not name. */
+#define KLUSTER_ER_QUERY_TIMEOUT 3024
+#define KLUSTER_ER_LOCK_NOWAIT 3572
+
 /*
  * MySQL's error while the shard's group changes its primary and refuses all statements. The client library
  * has no name for it.

@@ -80,8 +80,9 @@ struct KlusterConnection
 	uint64 version;			/* of the topology when it was last compared */
 	uint64 fence;			/* of this compute node on the shard, when it was opened (fence.h) */
 	int lock_seconds;		/* the lock_timeout that the session on the server has; 0: none */
-	int patience;  /* in ms; if not 0, a longer wait or any failure ends the attempt to use the server */
-	bool given_up; /* dropped because the server was replaced, and did not answer */
+	int patience; /* in ms; if not 0, a longer wait or any failure ends the attempt to use the server */
+	TimestampTz waits_since; /* for a lock in place of the transaction (key_wait.h); 0: it does not */
+	bool given_up;			 /* dropped because the server was replaced, and did not answer */
 
 	/*
 	 * The operation in progress. The client library suspends it between waits. `waits`: the MYSQL_WAIT_* that
@@ -127,6 +128,7 @@ struct KlusterConnection
 	bool active; /* begun, or about to be with the next statement */
 	bool begun;
 	bool written;
+	bool holds_locks;	 /* or changes, as far as anybody relies on them */
 	bool has_snapshot;	 /* reads without locks see the rows of its begin (snapshot.h) */
 	bool used;			 /* a statement has asked for this snapshot (isolation.h) */
 	bool has_changed;	 /* rows, and not only locked them; known only with a snapshot */

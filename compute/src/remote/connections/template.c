@@ -267,7 +267,9 @@ read_word(Reader *reader)
 
 	while (is_word(*end))
 		end++;
-	if ((is_keyword(at, end, "SELECT") && at != reader->text) || is_keyword(at, end, "CASE") || *at == '@')
+	if ((is_keyword(at, end, "SELECT") && at != reader->text &&
+		 strstr(reader->text, " AS kluster_held") == NULL) ||
+		is_keyword(at, end, "CASE") || *at == '@')
 		return false;
 	if (is_keyword(at, end, "WHERE"))
 		reader->clause = CLAUSE_CONDITION;

@@ -32,7 +32,7 @@ typedef struct KlusterTemplate
 	int used_bytes;
 } KlusterTemplate;
 
-/* Returns false unless the text is one short SELECT, INSERT, UPDATE or DELETE without a subquery. It never fails. */
+/* Returns false unless the text is one short SELECT, INSERT, UPDATE or DELETE whose subqueries only take locks. It never fails. */
 extern bool kluster_make_template(KlusterTemplate *template, const char *text);
 
 #endif

@@ -100,7 +100,7 @@ kluster_give_up(KlusterConnection *connection)
 static uint32
 event_of_long_wait(const KlusterConnection *connection, TimestampTz *since)
 {
-	if (connection->key.purpose != KLUSTER_DATA)
+	if (connection->key.purpose != KLUSTER_DATA && connection->waits_since == 0)
 		return PG_WAIT_EXTENSION;
 	if (*since == 0)
 		*since = GetCurrentTimestamp();
@@ -113,7 +113,7 @@ event_of_long_wait(const KlusterConnection *connection, TimestampTz *since)
 int
 kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
 {
-	TimestampTz long_since = 0;
+	TimestampTz long_since = connection->waits_since;
 	int events = 0;
 
 	if (wishes & (MYSQL_WAIT_READ | MYSQL_WAIT_EXCEPT))
@@ -139,7 +139,7 @@ kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
 			return MYSQL_WAIT_TIMEOUT;
 		if (until != 0)
 			timeout = Min(timeout, TimestampDifferenceMilliseconds(GetCurrentTimestamp(), until));
-		else if (has_waited)
+		else if (has_waited || long_since != 0)
 			shown = event_of_long_wait(connection, &long_since);
 		/* Data that has already arrived is still used. */
 		moved = kluster_has_moved(connection);

@@ -5,8 +5,8 @@
  * branch was only prepared then: a time counts only when the branches of this compute node that were prepared at it have ended, and
  * with the transactions of that later moment. So it does not matter who finishes a commit, and when.
  */
-#ifndef KLUSTER_HISTORY_H
-#define KLUSTER_HISTORY_H
+#ifndef KLUSTER_REPLICAS_HISTORY_H
+#define KLUSTER_REPLICAS_HISTORY_H
 
 #include "postgres.h"
 

@@ -4,8 +4,8 @@
  * A transaction chooses a node of each shard once. If this node cannot serve one of its reads, the primary serves all further ones.
  * So no read of a transaction sees an older state than an earlier one.
  */
-#ifndef KLUSTER_ROUTE_H
-#define KLUSTER_ROUTE_H
+#ifndef KLUSTER_REPLICAS_ROUTE_H
+#define KLUSTER_REPLICAS_ROUTE_H
 
 #include "postgres.h"
 

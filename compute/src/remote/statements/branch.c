@@ -209,7 +209,7 @@ kluster_forget_transaction(KlusterConnection *connection)
 		kluster_note_own_write(connection);
 	connection->active = false;
 	connection->begun = false;
-	connection->written = false;
+	connection->written = connection->holds_locks = false;
 	connection->has_snapshot = false;
 	connection->used = false;
 	connection->has_changed = false;

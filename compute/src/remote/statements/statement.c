@@ -22,11 +22,11 @@
 #include "remote/statements/statement.h"
 
 static char *
-with_preamble(KlusterConnection *connection, const char *sql)
+with_preamble(KlusterConnection *connection, const char *sql, const char *effect)
 {
 	char *text = kluster_with_preamble(connection, sql, kluster_writing_level());
 
-	kluster_note_statement(connection, sql);
+	kluster_note_statement(connection, effect);
 	return text;
 }
 
@@ -66,15 +66,15 @@ make_free(KlusterConnection *connection)
 }
 
 bool
-kluster_execute_unless(KlusterConnection *connection, const char *sql, uint64 *affected,
-					   bool (*is_expected)(KlusterConnection *))
+kluster_execute_as(KlusterConnection *connection, const char *sql, const char *effect, uint64 *affected,
+				   bool (*is_expected)(KlusterConnection *))
 {
 	bool first = !connection->begun;
 	TimestampTz since = 0;
 	char *text;
 
 	make_free(connection);
-	text = with_preamble(connection, sql);
+	text = with_preamble(connection, sql, effect);
 	while (!kluster_try_execute(connection, text, 0))
 	{
 		if (is_expected != NULL && is_expected(connection))
@@ -82,13 +82,20 @@ kluster_execute_unless(KlusterConnection *connection, const char *sql, uint64 *a
 		if (!kluster_prepare_repetition(connection, first, &since))
 			kluster_fail(connection, sql);
 		pfree(text);
-		text = with_preamble(connection, sql);
+		text = with_preamble(connection, sql, effect);
 	}
 	kluster_note_answer(connection);
 	if (affected != NULL)
 		*affected = (uint64) mysql_affected_rows(connection->mysql);
 	pfree(text);
 	return true;
+}
+
+bool
+kluster_execute_unless(KlusterConnection *connection, const char *sql, uint64 *affected,
+					   bool (*is_expected)(KlusterConnection *))
+{
+	return kluster_execute_as(connection, sql, sql, affected, is_expected);
 }
 
 void
@@ -113,7 +120,7 @@ kluster_execute_later(KlusterConnection *connection, const char *sql)
 	make_free(connection);
 	KLUSTER_ASSERT(connection->later == NULL);
 	caller = MemoryContextSwitchTo(TopMemoryContext);
-	connection->later = with_preamble(connection, sql);
+	connection->later = with_preamble(connection, sql, sql);
 	MemoryContextSwitchTo(caller);
 	kluster_journal_insert(connection, sql);
 	kluster_send(connection, connection->later, 0);

@@ -30,11 +30,16 @@
  * The names of InnoDB's transactions. The thread of a row lock is the one that has created the lock, which may belong to
  * another transaction. But every transaction takes its table locks itself.
  */
-#define NAMES                                                                                      \
-	SELECT_IN_TIME                                                                                 \
-	"l.ENGINE_TRANSACTION_ID, t.XID_GTRID FROM performance_schema.data_locks l"                    \
-	" STRAIGHT_JOIN performance_schema.events_transactions_current t ON t.THREAD_ID = l.THREAD_ID" \
+#define NAMES                                                                                               \
+	SELECT_IN_TIME                                                                                          \
+	"l.ENGINE_TRANSACTION_ID, CONCAT_WS('', t.XID_BQUAL, t.XID_GTRID) FROM performance_schema.data_locks l" \
+	" STRAIGHT_JOIN performance_schema.events_transactions_current t ON t.THREAD_ID = l.THREAD_ID"          \
 	" WHERE l.LOCK_TYPE = 'TABLE' AND t.STATE = 'ACTIVE' AND t.XID_GTRID IS NOT NULL"
+
+#define WAITING_BRANCHES                                                                                                           \
+	SELECT_IN_TIME                                                                                                                 \
+		"1, 1 FROM performance_schema.events_transactions_current WHERE STATE = 'ACTIVE' AND XID_BQUAL = '" KLUSTER_WAITING_BRANCH \
+		"'"
 
 /* A row of one of these statements. */
 typedef struct Pair
@@ -154,6 +159,12 @@ name_of(HTAB *names, uint32 shard, const char *number)
 	return named != NULL ? named->second : psprintf("%u:%s", shard, number);
 }
 
+static bool
+is_waiting_branch(const char *name)
+{
+	return name[0] == KLUSTER_WAITING_BRANCH[0] && isdigit((unsigned char) name[1]);
+}
+
 static void
 add_waits(KlusterWaitGraph *graph, const ShardWaits *found)
 {
@@ -163,9 +174,14 @@ add_waits(KlusterWaitGraph *graph, const ShardWaits *found)
 	foreach(cell, found->waits)
 	{
 		Pair *wait = lfirst(cell);
+		const char *waiter = name_of(names, found->shard, wait->first);
+		const char *holder = name_of(names, found->shard, wait->second);
 
-		kluster_add_wait(graph, found->shard, name_of(names, found->shard, wait->first),
-						 name_of(names, found->shard, wait->second));
+		/* A waiting branch soon lets others pass, and it also waits for its own transaction. */
+		if (!is_waiting_branch(waiter) && !is_waiting_branch(holder))
+			kluster_add_wait(graph, found->shard, waiter, holder);
+		else if (!is_waiting_branch(holder) && strcmp(waiter + 1, holder) != 0)
+			kluster_add_wait(graph, KLUSTER_BETWEEN_COMPUTE_NODES, waiter + 1, holder);
 	}
 }
 
@@ -197,7 +213,8 @@ kluster_read_lock_waits(KlusterWaitGraph *graph, bool has_others)
 			waiting = lappend(waiting, found);
 	}
 	/* For the names a shard reads all its locks, so they are read only if a cycle is possible. */
-	if (list_length(waiting) < 2 && !has_others)
+	if (list_length(waiting) == 1 && !has_others &&
+		ask(((ShardWaits *) linitial(waiting))->shard, WAITING_BRANCHES) == NIL)
 		return;
 	foreach(cell, waiting)
 		add_waits(graph, lfirst(cell));

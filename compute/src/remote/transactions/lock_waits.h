@@ -6,6 +6,9 @@
 
 #include "remote/transactions/wait_graph.h"
 
+/* The qualifier of a branch that only waits, in place of the one that has its name and no qualifier. */
+#define KLUSTER_WAITING_BRANCH "w"
+
 /*
  * Adds the present waits, as far as they can be part of a cycle over several places. `has_others`: the graph has waits elsewhere.
  * Shards that do not answer soon are left out.

@@ -51,7 +51,7 @@ connection_for(uint32 shard, KlusterAccess access)
 	if (access != KLUSTER_READ)
 	{
 		kluster_keep_to_primaries();
-		connection->written = true;
+		connection->written = connection->holds_locks = true;
 		connection->in_new_tables = false;
 	}
 	return connection;

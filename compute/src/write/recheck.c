@@ -1,0 +1,222 @@
+/* recheck.c: locks the rows of an UPDATE or DELETE, and checks them again. */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "executor/executor.h"
+#include "foreign/fdwapi.h"
+#include "utils/datum.h"
+#include "utils/rel.h"
+
+#include "read/joins/effects.h"
+#include "read/locking/follow.h"
+#include "read/locking/lock_ahead.h"
+#include "read/read_ahead.h"
+#include "read/scan.h"
+#include "write/inner_changes.h"
+#include "write/modify.h"
+#include "write/modify_state.h"
+#include "write/recheck.h"
+#include "write/stored_row.h"
+#include "write/transition.h"
+
+static ResultRelInfo *
+target_of(ModifyTableState *state, TupleTableSlot *row)
+{
+	bool is_null;
+
+	if (!AttributeNumberIsValid(state->mt_resultOidAttno))
+		return state->resultRelInfo;
+	return ExecLookupResultRelByOid(
+		state, DatumGetObjectId(ExecGetJunkAttribute(row, state->mt_resultOidAttno, &is_null)), false, false);
+}
+
+/* NULL unless its rows are locked here. */
+static KlusterModify *
+locking(const ResultRelInfo *target)
+{
+	KlusterModify *modify = target->ri_FdwState;
+
+	return modify != NULL && !target->ri_usesFdwDirectModify &&
+				   target->ri_FdwRoutine->ExecForeignUpdate == kluster_update && modify->candidates != NULL
+			   ? modify
+			   : NULL;
+}
+
+static ItemPointer
+ctid_of(const KlusterModify *modify, TupleTableSlot *row)
+{
+	bool is_null;
+
+	return (ItemPointer) DatumGetPointer(ExecGetJunkAttribute(row, modify->identity->ctid, &is_null));
+}
+
+/* The plan delivers their new values first. */
+static const List *
+assigned_columns(const ModifyTableState *state, const ResultRelInfo *target)
+{
+	const ModifyTable *plan = (ModifyTable *) state->ps.plan;
+	const ListCell *table;
+	const ListCell *columns;
+
+	forboth(table, plan->resultRelations, columns, plan->updateColnosLists)
+		if ((Index) lfirst_int(table) == target->ri_RangeTableIndex)
+			return lfirst(columns);
+	return NIL;
+}
+
+static bool
+changes_key(KlusterModify *modify, const ResultRelInfo *target, TupleTableSlot *row)
+{
+	TupleDesc description = RelationGetDescr(modify->relation);
+	const ListCell *cell;
+
+	foreach(cell, modify->assigned)
+		if (bms_is_member(lfirst_int(cell), modify->protected))
+		{
+			HeapTupleData before = kluster_former_row(modify, target, row);
+			Form_pg_attribute column = TupleDescAttr(description, lfirst_int(cell) - 1);
+			NullableDatum old;
+			NullableDatum new;
+
+			old.value = heap_getattr(&before, column->attnum, description, &old.isnull);
+			new.value = slot_getattr(row, foreach_current_index(cell) + 1, &new.isnull);
+			if (old.isnull != new.isnull ||
+				(!old.isnull && !datum_image_eq(old.value, new.value, column->attbyval, column->attlen)))
+				return true;
+		}
+	return false;
+}
+
+static void
+want_row(KlusterRowQueue *queue, TupleTableSlot *row, void *state)
+{
+	ResultRelInfo *target = target_of(state, row);
+	KlusterModify *modify = locking(target);
+
+	if (modify != NULL)
+		kluster_queue_candidate(queue, modify->candidates, ctid_of(modify, row))->changes_key =
+			changes_key(modify, target, row);
+}
+
+/* PostgreSQL raises an error for a row that a function of the statement has removed. */
+static bool
+is_removed_by_function(KlusterModify *modify, TupleTableSlot *row)
+{
+	StringInfoData identity;
+	bool is;
+
+	if (modify->inner == NULL)
+		return false;
+	initStringInfo(&identity);
+	appendStringInfoString(&identity, " WHERE ");
+	kluster_append_identity(&identity, modify->identity, row);
+	is = kluster_is_inner_change(modify, identity.data);
+	pfree(identity.data);
+	return is;
+}
+
+static TupleTableSlot *
+check_again(ModifyTableState *state, KlusterModify *found_by, TupleTableSlot *row)
+{
+	const KlusterFoundRow *locked = found_by->identity->locked;
+	ResultRelInfo *target = OidIsValid(locked->moved_to)
+								? ExecLookupResultRelByOid(state, locked->moved_to, true, false)
+								: target_of(state, row);
+	KlusterModify *modify = target == NULL ? NULL : locking(target);
+	TupleTableSlot *newest;
+
+	if (target != NULL &&
+		(target->ri_usesFdwDirectModify ||
+		 (modify != NULL && modify->candidates->scan->fields != found_by->candidates->scan->fields)))
+		kluster_raise_moved_row();
+	/* The conditions have excluded that partition. */
+	if (modify == NULL)
+		return NULL;
+	modify->identity->locked = locked;
+	EvalPlanQualSetSlot(&state->mt_epqstate, row);
+	newest = EvalPlanQualSlot(&state->mt_epqstate, modify->relation, target->ri_RangeTableIndex);
+	kluster_store_locked(modify->candidates, locked, ctid_of(found_by, row), newest);
+	row = EvalPlanQual(&state->mt_epqstate, modify->relation, target->ri_RangeTableIndex, newest);
+	return TupIsNull(row) ? NULL : row;
+}
+
+/* The changes of this transaction are left to changed_rows.h and inner_changes.h. */
+static TupleTableSlot *
+pass_row(TupleTableSlot *row, void *state)
+{
+	KlusterModify *modify = locking(target_of(state, row));
+	const KlusterFoundRow *locked;
+
+	if (modify == NULL)
+		return row;
+	locked = modify->identity->locked = kluster_locked_candidate(modify->candidates, ctid_of(modify, row));
+	if (locked->outcome == KLUSTER_MISSED)
+		return is_removed_by_function(modify, row) ? row : NULL;
+	return !locked->has_changed || kluster_is_own_change(modify->candidates, locked)
+			   ? row
+			   : check_again(state, modify, row);
+}
+
+/* Returns whether it has BEFORE triggers for rows. Their values are not known yet, so PostgreSQL goes by the assigned columns. */
+static bool
+prepare_target(ModifyTableState *state, ResultRelInfo *target, KlusterModify *modify)
+{
+	const TriggerDesc *triggers = target->ri_TrigDesc;
+
+	if (state->operation == CMD_DELETE)
+		return triggers != NULL && triggers->trig_delete_before_row;
+	modify->assigned = assigned_columns(state, target);
+	if (triggers == NULL || !triggers->trig_update_before_row)
+		return false;
+	if (bms_overlap_list(modify->protected, modify->assigned))
+		modify->candidates->locker->strength = LCS_FORUPDATE;
+	return true;
+}
+
+/* A partition that was pruned has no scan. */
+static void
+find_candidates(ModifyTableState *state)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_scans_of(state->ps.state))
+	{
+		const KlusterScan *scan = lfirst(cell);
+
+		if (scan->candidates != NULL && scan->candidates->locker->is_for_change)
+		{
+			const ResultRelInfo *target =
+				state->ps.state->es_result_relations[((Scan *) scan->node->ss.ps.plan)->scanrelid - 1];
+
+			((KlusterModify *) target->ri_FdwState)->candidates = scan->candidates;
+		}
+	}
+}
+
+void
+kluster_lock_before_change(ModifyTableState *state, KlusterCalls calls)
+{
+	PlanState *below = outerPlanState(state);
+	KlusterLockStep step = {KLUSTER_LOCKED_ROWS, want_row, pass_row, state};
+	bool is_needed = false;
+	bool has_triggers = false;
+
+	find_candidates(state);
+	for (int i = 0; i < state->mt_nrels; i++)
+		if (locking(&state->resultRelInfo[i]) != NULL)
+		{
+			is_needed = true;
+			has_triggers |=
+				prepare_target(state, &state->resultRelInfo[i], locking(&state->resultRelInfo[i]));
+		}
+	if (!is_needed)
+		return;
+	/* These could tell that values were computed before their turn, as by currval(). */
+	if (calls.volatiles > 0 || ((has_triggers || ((ModifyTable *) state->ps.plan)->returningLists != NIL) &&
+								kluster_node_effects(below).is_volatile))
+		step.most_rows = 1;
+	if ((step.most_rows == 1 || has_triggers) && !kluster_is_read_ahead(below) &&
+		kluster_lock_in_scans(below))
+		step.want = NULL;
+	kluster_add_lock_step(below, &step);
+}
