@@ -14,6 +14,11 @@ GRANT EXECUTE ON FUNCTION kluster.listed_children(oid, boolean), kluster.is_list
 COMMENT ON FUNCTION kluster.listed_children(oid, boolean) IS 'What lists of tables read as pg_class.relhassubclass.';
 COMMENT ON FUNCTION kluster.is_listed(oid, oid, integer, text) IS 'Keeps generated partitions and the tables of the extension out of lists.';
 
+CREATE FUNCTION kluster.listed_sum(figure oid, relation oid, fork text) RETURNS bigint
+	AS 'MODULE_PATHNAME', 'kluster_listed_sum' LANGUAGE C STRICT STABLE;
+GRANT EXECUTE ON FUNCTION kluster.listed_sum(oid, oid, text) TO PUBLIC;
+COMMENT ON FUNCTION kluster.listed_sum(oid, oid, text) IS 'What lists of tables read as a size or counter: it includes generated partitions.';
+
 CREATE FUNCTION kluster.dumped_bounds(relation oid, bounds text) RETURNS text
 	AS 'MODULE_PATHNAME', 'kluster_dumped_bounds' LANGUAGE C STRICT STABLE;
 GRANT EXECUTE ON FUNCTION kluster.dumped_bounds(oid, text) TO PUBLIC;

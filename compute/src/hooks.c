@@ -38,6 +38,7 @@
 #include "cluster/calls/replaced_calls.h"
 #include "cluster/notify/notify.h"
 #include "constraints/deferred_key.h"
+#include "constraints/deferred_trigger.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_work.h"
 #include "definitions/replay/folded_calls.h"
@@ -49,6 +50,7 @@
 #include "definitions/statements/ddl_dependencies.h"
 #include "definitions/statements/ddl_hook.h"
 #include "definitions/statements/ddl_isolation.h"
+#include "definitions/statistics/after_vacuum.h"
 #include "definitions/statistics/definition_events.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/views/view_load.h"
@@ -229,7 +231,8 @@ plan(Query *query, const char *text, int options, ParamListInfo parameters)
 	PlannedStmt *planned = plan_once(query, text, options, parameters);
 
 	if (again != NULL && kluster_should_scroll(planned))
-		return plan_once(again, text, options | CURSOR_OPT_SCROLL, parameters);
+		planned = plan_once(again, text, options | CURSOR_OPT_SCROLL, parameters);
+	kluster_prepare_to_go_back(planned, options);
 	return planned;
 }
 
@@ -412,6 +415,7 @@ finish_query(QueryDesc *query, bool is_outermost)
 	/* All parts of the statement make their changes, before these are sent and checked. */
 	kluster_execute_rest(query->estate);
 	kluster_finish_changes(query->estate);
+	kluster_keep_trigger_order(query->estate);
 
 	/* Runs the actions of foreign keys and the AFTER triggers. These must see all changes, and must not catch their errors. */
 	next_finish(query);
@@ -438,6 +442,8 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 	bool commits = IsA(statement, TransactionStmt) &&
 				   castNode(TransactionStmt, statement)->kind == TRANS_STMT_COMMIT && IsTransactionState() &&
 				   !IsSubTransaction();
+	bool declares = IsA(statement, DeclareCursorStmt);
+	bool vacuums = IsA(statement, VacuumStmt);
 	const char *snapshot = kluster_imported_snapshot(statement);
 	KlusterObjectWork objects;
 	KlusterLocalDraws draws;
@@ -450,6 +456,10 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 	copied = kluster_refuse_local_utility(statement);
 	if (!kluster_is_defining())
 		kluster_refuse_ddl_with_pending(statement);
+	if (IsA(statement, CopyStmt))
+		kluster_keep_trigger_order_of_copy(castNode(CopyStmt, statement));
+	if (IsA(statement, ConstraintsSetStmt))
+		kluster_set_timings(castNode(ConstraintsSetStmt, statement));
 	kluster_check_isolation_reset(statement);
 	kluster_isolate_utility(statement);
 
@@ -476,6 +486,12 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 	if (discards_sequences || change == KLUSTER_DISCARDS_ALL)
 		kluster_discard_sequences();
 	kluster_note_former_roles(statement);
+	if (declares)
+		kluster_keep_cursor_rows(NULL);
+
+	/* Last, because it can commit. */
+	if (vacuums)
+		kluster_after_vacuum(castNode(VacuumStmt, statement));
 }
 
 static void
@@ -708,6 +724,7 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 		kluster_commit_scan_level(level);
 		kluster_commit_cursor_level();
 		kluster_end_changes_level(level, true);
+		kluster_end_tally_level(level, true);
 		kluster_commit_deferred_level(level);
 		kluster_work_end_subtransaction(mine, parent, true);
 		kluster_commit_remote_level(level);
@@ -717,6 +734,7 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 	{
 		kluster_end_wait();
 		kluster_end_changes_level(level, false);
+		kluster_end_tally_level(level, false);
 		kluster_abort_deferred_level(level);
 		kluster_abort_notifications(mine);
 		kluster_abort_descriptors(mine);

@@ -39,6 +39,6 @@ K: select 1 / (relkind = 'p')::int from pg_class where oid = 't'::regclass
 K: select 1 / count(*) from pg_inherits, pg_class a, pg_class b where (a.oid, b.oid) = (inhparent, inhrelid) and a.relkind = 'p' and b.relkind = 'r'
 K: select 1 / (select count(*) from pg_class where relispartition and relkind = 'r')
 K: select 1 / count(*) from pg_constraint where conname = 't_p0_pkey'
-K: select 1 / count(*) from pg_stat_user_tables where relname ~ '0'
+K: select 1 / count(*) from pg_stat_user_tables where relname = 't_p0'
 K: select 1 / count(*) from kluster.table_sizes where partitions = 2
 K: select 1 / count(*) from pg_tables where schemaname = 'kluster'

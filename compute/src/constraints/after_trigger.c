@@ -97,13 +97,30 @@ kluster_take_after_triggers(EState *estate, ResultRelInfo *target)
 															NULL));
 }
 
+static bool
+changes_foreign_table(const EState *estate)
+{
+	ListCell *cell;
+
+	foreach(cell, estate->es_opened_result_relations)
+	{
+		Form_pg_class table = ((ResultRelInfo *) lfirst(cell))->ri_RelationDesc->rd_rel;
+
+		if (table->relkind == RELKIND_FOREIGN_TABLE ||
+			(table->relkind == RELKIND_PARTITIONED_TABLE && table->relpersistence != RELPERSISTENCE_TEMP))
+			return true;
+	}
+	return false;
+}
+
 /* PostgreSQL's own deferred triggers run first. Those of an action are fired by another statement, which has not taken them. */
 void
 kluster_take_local_triggers(EState *estate)
 {
 	ListCell *cell;
 
-	if (!kluster_may_have_put_off() || (estate->es_top_eflags & EXEC_FLAG_SKIP_TRIGGERS) != 0)
+	if (!(kluster_may_have_put_off() || changes_foreign_table(estate)) ||
+		(estate->es_top_eflags & EXEC_FLAG_SKIP_TRIGGERS) != 0)
 		return;
 	foreach(cell, estate->es_opened_result_relations)
 		if (((ResultRelInfo *) lfirst(cell))->ri_RelationDesc->rd_rel->relkind == RELKIND_RELATION)

@@ -9,8 +9,10 @@
 #include "access/table.h"
 #include "catalog/dependency.h"
 #include "catalog/index.h"
+#include "common/hashfn.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
+#include "utils/hsearch.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -22,7 +24,7 @@
 #include "read/snapshot_rows.h"
 #include "remote/transactions/isolation.h"
 
-/* A former row is compared with this many written ones, so that the time does not grow with the square of the rows. */
+/* A former row is compared with about this many written ones. The shard searches for the others, so that the time does not grow with the square of the rows. */
 #define RECENT_ROWS 250
 
 /* A column or expression of the index. */
@@ -44,7 +46,9 @@ struct KlusterConflictCheck
 	Part *parts;
 	KlusterConflictSearch *search;
 	MemoryContext kept;
-	List *rows; /* HeapTuples of `type` */
+	List *rows;		 /* HeapTuples of `type` */
+	int searched;	 /* the first rows, for which `obstacles` is complete */
+	HTAB *obstacles; /* digests of the stored rows that conflict with them; NULL: no search yet */
 };
 
 /* What a search has found for a written row. */
@@ -415,22 +419,66 @@ kluster_add_conflicting(KlusterConflictCheck *check, TupleTableSlot *row)
 	return tuple != NULL;
 }
 
+static uint64
+digest_of(const KlusterConflictCheck *check, const KlusterIndexRow *row)
+{
+	uint64 digest = 0;
+
+	for (int i = 0; i < check->type->natts; i++)
+	{
+		const char *text = row->nulls[i] ? "" : OutputFunctionCall(&check->parts[i].output, row->values[i]);
+
+		digest = hash_bytes_extended((const unsigned char *) text, (int) strlen(text), digest);
+	}
+	return digest;
+}
+
+/* Whichever changes the shard has got, the rows that the statement has not reached still have their former values. */
+static void
+find_obstacles(KlusterConflictCheck *check)
+{
+	HASHCTL control = {.keysize = sizeof(uint64), .entrysize = sizeof(uint64), .hcxt = check->kept};
+	Portion portion = portion_at(check, check->searched);
+	Datum values[INDEX_MAX_KEYS];
+	bool nulls[INDEX_MAX_KEYS];
+	KlusterIndexRow stored = {values, nulls};
+
+	if (check->obstacles == NULL)
+		check->obstacles =
+			hash_create("kluster obstacles", RECENT_ROWS, &control, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+	kluster_start_conflict_search(check->search, portion.rows, portion.count, "");
+	while (next_stored(check, &stored, portion.context))
+		for (int i = 0; i < portion.count; i++)
+			if (conflict(check, &stored, &portion.rows[i]))
+			{
+				(void) hash_search(check->obstacles, &(uint64){digest_of(check, &stored)}, HASH_ENTER, NULL);
+				break;
+			}
+	check->searched += portion.count;
+}
+
 void
 kluster_check_former_row(KlusterConflictCheck *check, TupleTableSlot *row)
 {
 	Outcome outcome = {.other = tuple_of(check, row)};
 	KlusterIndexRow former;
+	bool is_obstacle;
 
 	if (outcome.other == NULL)
 		return;
 	former = row_of(check, outcome.other);
-	for (int i = Max(0, list_length(check->rows) - RECENT_ROWS); i < list_length(check->rows); i++)
+	is_obstacle =
+		check->obstacles != NULL &&
+		hash_search(check->obstacles, &(uint64){digest_of(check, &former)}, HASH_FIND, NULL) != NULL;
+	for (int i = is_obstacle ? 0 : check->searched; i < list_length(check->rows); i++)
 	{
 		KlusterIndexRow written = row_of(check, list_nth(check->rows, i));
 
 		if (conflict(check, &former, &written))
 			raise_violation(&(Portion){.check = check, .rows = &written, .outcomes = &outcome}, 0);
 	}
+	while (list_length(check->rows) - check->searched > RECENT_ROWS)
+		find_obstacles(check);
 }
 
 void
@@ -438,6 +486,8 @@ kluster_clear_conflict_check(KlusterConflictCheck *check)
 {
 	MemoryContextReset(check->kept);
 	check->rows = NIL;
+	check->searched = 0;
+	check->obstacles = NULL;
 }
 
 KlusterKeyCheck *

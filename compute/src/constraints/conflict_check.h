@@ -27,7 +27,7 @@ extern bool kluster_add_conflicting(KlusterConflictCheck *check, TupleTableSlot 
 
 extern void kluster_clear_conflict_check(KlusterConflictCheck *check);
 
-/* Raises the error if the last added values conflict with a row that was still stored at that time. */
+/* Raises the error if the added values conflict with a row that was still stored at that time. */
 extern void kluster_check_former_row(KlusterConflictCheck *check, TupleTableSlot *row);
 
 /* Checks the values that were added. */

@@ -501,18 +501,33 @@ set_timing(Oid constraint, bool deferred)
 	MemoryContextSwitchTo(caller);
 }
 
-void
-kluster_set_constraints(const ConstraintsSetStmt *statement)
+static List *
+all_named(const ConstraintsSetStmt *statement)
 {
 	List *named = NIL;
 	ListCell *cell;
 
 	foreach(cell, statement->constraints)
 		named = list_concat(named, with_partitions(constraints_meant(lfirst_node(RangeVar, cell))));
+	return named;
+}
+
+void
+kluster_set_timings(const ConstraintsSetStmt *statement)
+{
+	ListCell *cell;
+
 	if (statement->constraints == NIL)
 		set_timing(InvalidOid, statement->deferred);
-	foreach(cell, named)
+	foreach(cell, all_named(statement))
 		set_timing(lfirst_oid(cell), statement->deferred);
+}
+
+void
+kluster_set_constraints(const ConstraintsSetStmt *statement)
+{
+	List *named = all_named(statement);
+
 	if (!statement->deferred && (statement->constraints == NIL || named != NIL))
 		check_pending(named);
 }

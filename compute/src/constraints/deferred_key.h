@@ -69,7 +69,8 @@ extern bool kluster_has_pending_trigger(Oid relid);
 /* Has this transaction dropped a constraint that was not checked yet? */
 extern bool kluster_has_dropped_unchecked(void);
 
-/* SET CONSTRAINTS, after PostgreSQL has accepted it. */
+/* SET CONSTRAINTS. Call the first before PostgreSQL fires its own triggers, and the second afterwards. */
+extern void kluster_set_timings(const ConstraintsSetStmt *statement);
 extern void kluster_set_constraints(const ConstraintsSetStmt *statement);
 
 /* Before the commit: checks all deferred constraints, and runs the deferred triggers. */

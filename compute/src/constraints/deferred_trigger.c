@@ -5,11 +5,14 @@
 
 #include "access/heaptoast.h"
 #include "access/table.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_inherits.h"
 #include "catalog/pg_trigger.h"
 #include "commands/trigger.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "pgstat.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
@@ -197,4 +200,58 @@ kluster_defers_trigger(const TriggerData *data, const EState *estate)
 		return false;
 	put_off(data, estate);
 	return true;
+}
+
+/* A trigger that the extension has taken is not deferrable in the statement's copy. */
+static void
+refuse_overtaking(Relation table, const TriggerDesc *triggers)
+{
+	for (int i = 0;
+		 table->rd_rel->relkind == RELKIND_RELATION && triggers != NULL && i < triggers->numtriggers; i++)
+	{
+		const Trigger *trigger = &triggers->triggers[i];
+
+		if (trigger->tgdeferrable && !trigger->tgisinternal && trigger->tgenabled != TRIGGER_DISABLED &&
+			kluster_is_deferred_now(trigger->tgconstraint, trigger->tginitdeferred) &&
+			kluster_has_pending_trigger(InvalidOid))
+			ereport(
+				ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg(
+					 "this statement cannot defer trigger \"%s\" of table \"%s\" while other deferred triggers are pending",
+					 trigger->tgname, RelationGetRelationName(table)),
+				 errdetail("It would run before them."),
+				 errhint("Run SET CONSTRAINTS ALL IMMEDIATE before the statement.")));
+	}
+}
+
+void
+kluster_keep_trigger_order(const EState *estate)
+{
+	const List *targets[] = {estate->es_opened_result_relations, estate->es_tuple_routing_result_relations};
+	const ListCell *cell;
+
+	for (size_t i = 0; i < lengthof(targets); i++)
+		foreach(cell, targets[i])
+			refuse_overtaking(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc,
+							  ((ResultRelInfo *) lfirst(cell))->ri_TrigDesc);
+}
+
+void
+kluster_keep_trigger_order_of_copy(const CopyStmt *copy)
+{
+	Oid relid = copy->is_from && kluster_may_have_put_off()
+					? RangeVarGetRelid(copy->relation, RowExclusiveLock, true)
+					: InvalidOid;
+	ListCell *cell;
+
+	if (!OidIsValid(relid) || get_rel_persistence(relid) != RELPERSISTENCE_TEMP)
+		return;
+	foreach(cell, find_all_inheritors(relid, AccessShareLock, NULL))
+	{
+		Relation table = table_open(lfirst_oid(cell), NoLock);
+
+		refuse_overtaking(table, table->trigdesc);
+		table_close(table, NoLock);
+	}
 }

@@ -16,4 +16,11 @@
 /* For the call of a deferrable trigger at the end of its statement: keeps it for later if it is deferred now. */
 extern bool kluster_defers_trigger(const TriggerData *data, const EState *estate);
 
+/*
+ * PostgreSQL's own deferred triggers run before those that are kept here. These refuse a statement that has left it one, because
+ * kluster_take_local_triggers() could not take it.
+ */
+extern void kluster_keep_trigger_order(const EState *estate);
+extern void kluster_keep_trigger_order_of_copy(const CopyStmt *copy);
+
 #endif

@@ -12,6 +12,7 @@
 #include "base/settings.h"
 #include "cluster/advisory/advisory.h"
 #include "read/consistent_read.h"
+#include "read/cursor.h"
 #include "read/indexes/portions.h"
 #include "read/own_changes.h"
 #include "remote/connections/state.h"
@@ -48,6 +49,8 @@ static void
 before_end(void)
 {
 	if (owner != NULL)
+		kluster_keep_cursor_rows(owner);
+	if (owner != NULL)
 		kluster_start_plain_scans(owner);
 	kluster_complete_scans(NIL);
 	owner = NULL;
@@ -79,9 +82,9 @@ has_portions(List *scans)
  * portions.
  */
 static List *
-shards_of(List *scans)
+shards_of(List *scans, bool is_cursor)
 {
-	bool is_needed = has_portions(scans);
+	bool is_needed = is_cursor || has_portions(scans);
 	List *shards = NIL;
 	ListCell *cell;
 
@@ -94,10 +97,10 @@ shards_of(List *scans)
 }
 
 static void
-begin_query(EState *estate)
+begin_query(EState *estate, bool is_cursor)
 {
 	List *scans = kluster_scans_of(estate);
-	List *shards = shards_of(scans);
+	List *shards = shards_of(scans, is_cursor);
 	ListCell *cell;
 
 	foreach(cell, scans)
@@ -147,7 +150,7 @@ connection_of(KlusterScan *scan, KlusterAccess access)
 		return kluster_ddl_connection(shard);
 	if (kluster_consistent_reads != KLUSTER_CONSISTENT_OFF && !scan->has_query_begun &&
 		!IsolationUsesXactSnapshot() && !shares_snapshots(estate))
-		begin_query(estate);
+		begin_query(estate, false);
 	if (access == KLUSTER_READ && shares_snapshots(estate))
 		return kluster_connection_in_snapshot(shard);
 	replica = access == KLUSTER_READ && scan->candidates == NULL ? replica_for(shard) : NULL;
@@ -168,6 +171,26 @@ kluster_scan_holds_snapshot(KlusterScan *scan)
 {
 	return kluster_scan_connection(scan, KLUSTER_READ)->has_snapshot &&
 		   shares_snapshots(scan->node->ss.ps.state);
+}
+
+bool
+kluster_hold_moment(EState *estate)
+{
+	List *scans = kluster_scans_of(estate);
+	ListCell *cell;
+
+	if (scans == NIL || kluster_consistent_reads == KLUSTER_CONSISTENT_OFF || IsolationUsesXactSnapshot() ||
+		!only_reads(estate->es_plannedstmt) || shares_snapshots(estate) || kluster_may_use_replicas())
+		return true;
+	/* The end of the snapshots would start it for the wrong reader. */
+	foreach(cell, scans)
+		if (((KlusterScan *) lfirst(cell))->awaits_reader)
+			return true;
+	if (!((KlusterScan *) linitial(scans))->has_query_begun)
+		begin_query(estate, true);
+	if (owner != estate)
+		kluster_start_plain_scans(estate);
+	return owner == estate;
 }
 
 void

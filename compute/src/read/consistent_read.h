@@ -12,6 +12,12 @@ extern KlusterConnection *kluster_scan_connection(KlusterScan *scan, KlusterAcce
 /* Will all statements of the scan read one moment, until kluster_complete_scans() is called? */
 extern bool kluster_scan_holds_snapshot(KlusterScan *scan);
 
+/*
+ * For a cursor that was just opened: lets its scans read this moment, unless the session has chosen otherwise. Returns false if this
+ * holds only for those without parameters, because the transaction can take no snapshots.
+ */
+extern bool kluster_hold_moment(EState *estate);
+
 /* Call it when a scan has ended. The last one of a query ends its snapshots. */
 extern void kluster_leave_snapshots(KlusterScan *scan);
 

@@ -13,11 +13,13 @@
  */
 #include "postgres.h"
 
+#include "access/transam.h"
 #include "access/xact.h"
 #include "commands/portalcmds.h"
 #include "executor/executor.h"
 #include "lib/ilist.h"
 #include "miscadmin.h"
+#include "optimizer/planmain.h"
 #include "tcop/pquery.h"
 #include "utils/memutils.h"
 #include "utils/portal.h"
@@ -25,6 +27,7 @@
 
 #include "base/assertion.h"
 #include "base/settings.h"
+#include "read/consistent_read.h"
 #include "read/cursor.h"
 #include "read/joins/effects.h"
 #include "read/own_changes.h"
@@ -38,6 +41,7 @@ typedef struct Cursor
 	QueryDesc *query;
 	bool calls_stable; /* functions, which can read any table */
 	bool calls_volatile;
+	bool lacks_snapshots;
 	bool is_finished;
 	bool is_fetched;
 	KlusterSurroundings holder;
@@ -89,12 +93,19 @@ hand_over(Cursor *cursor, KlusterSurroundings holder)
 	set_holder(cursor, holder);
 }
 
+/* By DECLARE or OPEN, and not that of a loop or a driver. */
+static bool
+is_explicit(const Cursor *cursor)
+{
+	return (cursor->portal->cursorOptions & CURSOR_OPT_FAST_PLAN) != 0;
+}
+
 /* A function may have opened it for its caller, unless it is that of a loop. SET ROLE may be for the next FETCH, or end before it. */
 static bool
 is_reader_known(const Cursor *cursor)
 {
-	return cursor->role == GetOuterUserId() && (cursor->depth == 0 || cursor->is_fetched ||
-												(cursor->portal->cursorOptions & CURSOR_OPT_FAST_PLAN) == 0);
+	return cursor->role == GetOuterUserId() &&
+		   (cursor->depth == 0 || cursor->is_fetched || !is_explicit(cursor));
 }
 
 static KlusterReliance
@@ -184,11 +195,18 @@ can_read_outside(const Cursor *cursor)
 	return !IsolationUsesXactSnapshot() && kluster_consistent_reads != KLUSTER_CONSISTENT_ON;
 }
 
+/* Also by nextval() and the like, which use no tables. */
+static bool
+has_effects(const Cursor *cursor)
+{
+	return cursor->calls_volatile || kluster_node_effects(cursor->query->planstate).is_volatile;
+}
+
 /* Volatile functions should run in their turn. */
 static bool
 keeps_its_turn(const Cursor *cursor)
 {
-	return cursor->calls_volatile && can_read_outside(cursor) &&
+	return has_effects(cursor) && can_read_outside(cursor) &&
 		   !(cursor->calls_stable && kluster_has_changes_before(cursor->query->snapshot->curcid));
 }
 
@@ -360,6 +378,43 @@ kluster_finish_cursors(Oid relid, CmdType operation)
 	}
 }
 
+static bool
+looks_up_rows(const Cursor *cursor)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_scans_of(cursor->query->estate))
+	{
+		const KlusterScan *scan = lfirst(cell);
+
+		if (scan->repeats ||
+			(scan->result == NULL && !scan->done && !bms_is_empty(scan->node->ss.ps.plan->allParam)))
+			return true;
+	}
+	return false;
+}
+
+void
+kluster_keep_cursor_rows(const EState *estate)
+{
+	dlist_iter at;
+
+	dlist_foreach(at, &cursors)
+	{
+		Cursor *cursor = dlist_container(Cursor, link, at.cur);
+
+		if (estate == NULL ? !cursor->lacks_snapshots : cursor->query->estate != estate)
+			continue;
+		cursor->lacks_snapshots = false;
+		if (!is_explicit(cursor) || !can_finish(cursor) || !can_read_ahead(cursor->portal) ||
+			cursor->calls_stable || has_effects(cursor) || !looks_up_rows(cursor) ||
+			awaits_reader(cursor, NIL))
+			continue;
+		cursor->is_finished = true;
+		kluster_run_in(&cursor->holder, finish, cursor);
+	}
+}
+
 /* The names of the cursors WITH HOLD that this transaction has opened, in its memory. */
 static List *held = NIL;
 
@@ -403,11 +458,13 @@ kluster_start_cursor(QueryDesc *query, KlusterCalls calls)
 {
 	if (query->operation == CMD_SELECT && kluster_opens_cursor())
 	{
-		const Cursor *cursor = note(query, calls);
+		Cursor *cursor = note(query, calls);
 
 		if ((ActivePortal->cursorOptions & CURSOR_OPT_HOLD) != 0)
 			note_held(ActivePortal->name);
 		kluster_open_cursor(query->estate, is_reader_known(cursor));
+		if (is_explicit(cursor))
+			cursor->lacks_snapshots = !kluster_hold_moment(query->estate);
 	}
 }
 
@@ -439,4 +496,27 @@ kluster_should_scroll(const PlannedStmt *planned)
 {
 	return planned->rowMarks == NIL && would_go_back(planned->planTree) &&
 		   planned->planTree->plan_rows * planned->planTree->plan_width <= work_mem * 1024.0;
+}
+
+void
+kluster_prepare_to_go_back(PlannedStmt *planned, int options)
+{
+	Plan *top = planned->planTree;
+	bool may_read_shards = planned->invalItems != NIL;
+	ListCell *cell;
+
+	if ((options & (CURSOR_OPT_FAST_PLAN | CURSOR_OPT_NO_SCROLL)) != CURSOR_OPT_FAST_PLAN ||
+		planned->rowMarks != NIL || IsA(top, Material) || IsA(top, Sort) || !ExecSupportsBackwardScan(top))
+		return;
+	foreach(cell, planned->rtable)
+	{
+		const RangeTblEntry *table = lfirst(cell);
+
+		/* WHERE CURRENT OF needs the position of its scan. */
+		if (table->relkind == RELKIND_RELATION && table->relid >= FirstNormalObjectId)
+			return;
+		may_read_shards |= table->relkind == RELKIND_FOREIGN_TABLE;
+	}
+	if (may_read_shards)
+		planned->planTree = materialize_finished_plan(top);
 }

@@ -38,4 +38,13 @@ extern bool kluster_should_scroll(const PlannedStmt *planned);
 /* PostgreSQL detaches the cursors WITH HOLD from their transaction before the steps of the commit that can fail here. */
 extern void kluster_abort_held_cursors(void);
 
+/*
+ * Reads a cursor ahead if it would look up rows without its snapshots. `estate`: the query whose snapshots are about to end; NULL: the
+ * cursors that have got none.
+ */
+extern void kluster_keep_cursor_rows(const EState *estate);
+
+/* Lets a plan that would go back by reading again keep its rows instead, so that it can be read ahead. */
+extern void kluster_prepare_to_go_back(PlannedStmt *planned, int options);
+
 #endif

@@ -48,6 +48,7 @@
 #include "table/shown/shown_index.h"
 #include "table/shown/shown_list.h"
 #include "table/shown/shown_object.h"
+#include "table/shown/shown_sum.h"
 #include "table/shown_kind.h"
 #include "table/table_shape.h"
 
@@ -360,6 +361,9 @@ replace_columns(Node *node, void *context)
 		return shown_partition_key(castNode(FuncExpr,
 											expression_tree_mutator(node, replace_columns, context)),
 								   replacement->list_function);
+	if (OidIsValid(replacement->children_function) && is_funcclause(node) &&
+		kluster_is_summed(castNode(FuncExpr, node)->funcid))
+		return kluster_shown_sum(castNode(FuncExpr, expression_tree_mutator(node, replace_columns, context)));
 	if (kluster_is_object_call(node))
 		return kluster_replace_object_call(
 			castNode(FuncExpr, expression_tree_mutator(node, replace_columns, context)));

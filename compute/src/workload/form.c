@@ -173,11 +173,29 @@ is_constant(KlusterToken token)
 }
 
 static bool
-begins_element(KlusterToken token)
+begins_value(KlusterToken token)
 {
 	return token.kind == KLUSTER_TOKEN_NUMBER || token.kind == KLUSTER_TOKEN_STRING || opens(token) ||
 		   is_sign(token, '-') || is_constant(token) || IS(token, "cast") || IS(token, "row") ||
 		   IS(token, "array") || IS(token, "date") || IS(token, "timestamp");
+}
+
+/* A value may follow the name of its type, or be the argument of a function. */
+static bool
+is_at_element(const Reader *reader)
+{
+	KlusterToken token = peek(reader);
+
+	while (!begins_value(token))
+	{
+		if (token.kind != KLUSTER_TOKEN_WORD || IS(token, "select") || IS(token, "values"))
+			return false;
+		token = kluster_token_at(token.start + token.length, reader->end);
+		if (!is_sign(token, '('))
+			return token.kind == KLUSTER_TOKEN_STRING;
+		token = kluster_token_at(token.start + token.length, reader->end);
+	}
+	return true;
 }
 
 /* At a comma: goes behind the element that follows. Returns false, and stays, if this is a column or has a subquery. */
@@ -187,7 +205,7 @@ skip_element(Reader *reader, bool is_row)
 	const char *start = reader->at;
 	int depth = 0;
 
-	if (is_sign(take(reader), ',') && begins_element(peek(reader)))
+	if (is_sign(take(reader), ',') && is_at_element(reader))
 		for (;;)
 		{
 			const char *before = reader->at;
@@ -215,7 +233,7 @@ open_bracket(Reader *reader)
 
 	if (IS(reader->previous, "values"))
 		bracket = BRACKET_ROW;
-	else if ((IS(reader->previous, "in") || IS(reader->previous, "array")) && begins_element(peek(reader)))
+	else if ((IS(reader->previous, "in") || IS(reader->previous, "array")) && is_at_element(reader))
 		bracket = BRACKET_LIST;
 	if (reader->depth < DEEPEST)
 		reader->brackets[reader->depth] = bracket;

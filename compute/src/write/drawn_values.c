@@ -3,11 +3,28 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "catalog/dependency.h"
+#include "catalog/pg_attrdef.h"
+#include "catalog/pg_depend.h"
+#include "catalog/pg_inherits.h"
+#include "catalog/pg_trigger.h"
+#include "catalog/pg_type.h"
 #include "executor/executor.h"
 #include "lib/ilist.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
+#include "utils/rel.h"
 
 #include "base/assertion.h"
+#include "read/expressions/named_objects.h"
+#include "read/expressions/reliance.h"
+#include "read/joins/effects.h"
 #include "read/read_ahead.h"
 #include "write/drawn_values.h"
 
@@ -125,4 +142,100 @@ kluster_read_ahead_with_draws(PlanState *node)
 	kluster_read_ahead_at_start(node);
 	record->next_kept_row = node->ExecProcNodeReal;
 	ExecSetExecProcNode(node, return_row);
+}
+
+typedef struct Triggers
+{
+	List *words;
+	List *filled; /* other tables, into which they may insert */
+} Triggers;
+
+static bool
+says(const Triggers *triggers, char *word)
+{
+	return list_member(triggers->words, makeString(word));
+}
+
+static bool
+is_default_in(Oid sequence, const List *tables)
+{
+	Relation catalog = table_open(DependRelationId, AccessShareLock);
+	ScanKeyData keys[2];
+	SysScanDesc scan;
+	HeapTuple row;
+	Oid owner;
+	int32 column;
+	bool found =
+		sequenceIsOwned(sequence, DEPENDENCY_INTERNAL, &owner, &column) && list_member_oid(tables, owner);
+
+	ScanKeyInit(&keys[0], Anum_pg_depend_refclassid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(RelationRelationId));
+	ScanKeyInit(&keys[1], Anum_pg_depend_refobjid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(sequence));
+	scan = systable_beginscan(catalog, DependReferenceIndexId, true, NULL, lengthof(keys), keys);
+	while (!found && HeapTupleIsValid(row = systable_getnext(scan)))
+	{
+		Form_pg_depend user = (Form_pg_depend) GETSTRUCT(row);
+
+		found = user->classid == AttrDefaultRelationId &&
+				list_member_oid(tables, GetAttrDefaultColumnAddress(user->objid).objectId);
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return found;
+}
+
+/* Triggers that only read the current value get it from the record, unless PostgreSQL keeps it. */
+static bool
+is_shared(const Triggers *triggers, Oid sequence)
+{
+	if (get_rel_relkind(sequence) != RELKIND_SEQUENCE)
+		return false;
+	if (get_rel_persistence(sequence) == RELPERSISTENCE_TEMP &&
+		(says(triggers, "currval") || says(triggers, "lastval")))
+		return true;
+	return ((says(triggers, "nextval") || says(triggers, "setval")) &&
+			says(triggers, get_rel_name(sequence))) ||
+		   (triggers->filled != NIL && is_default_in(sequence, triggers->filled));
+}
+
+static bool
+uses_shared(Node *node, void *argument)
+{
+	const Triggers *triggers = argument;
+
+	if (node == NULL)
+		return false;
+	if (IsA(node, NextValueExpr))
+		return is_shared(triggers, castNode(NextValueExpr, node)->seqid);
+	if (IsA(node, Const) && (exprType(node) == REGCLASSOID || exprType(node) == OIDOID))
+		return is_shared(triggers, DatumGetObjectId(castNode(Const, node)->constvalue));
+	/* By its name, because the extension replaces the function. */
+	if (IsA(node, FuncExpr) && strcmp(get_func_name(castNode(FuncExpr, node)->funcid), "lastval") == 0)
+		return says(triggers, "nextval") || triggers->filled != NIL;
+	return expression_tree_walker(node, uses_shared, argument);
+}
+
+bool
+kluster_shares_sequence_with_triggers(ModifyTableState *node)
+{
+	const TriggerDesc *all = node->resultRelInfo->ri_TrigDesc;
+	Triggers triggers = {NIL};
+	List *calls = NIL;
+
+	for (int i = 0; all != NULL && i < all->numtriggers; i++)
+		if (TRIGGER_FOR_ROW(all->triggers[i].tgtype) && !TRIGGER_FOR_AFTER(all->triggers[i].tgtype))
+			calls = lappend(calls, makeFuncExpr(all->triggers[i].tgfoid, TRIGGEROID, NIL, InvalidOid,
+												InvalidOid, COERCE_EXPLICIT_CALL));
+	/* A single row has no other to overtake. */
+	if (calls == NIL ||
+		(IsA(outerPlanState(node), ResultState) && outerPlanState(outerPlanState(node)) == NULL) ||
+		!kluster_node_effects(outerPlanState(node)).is_volatile)
+		return false;
+	triggers.words = kluster_reliance_of(calls).words;
+	if (says(&triggers, "insert"))
+		triggers.filled = list_difference_oid(
+			kluster_named_objects(triggers.words).tables,
+			find_all_inheritors(RelationGetRelid(node->rootResultRelInfo->ri_RelationDesc), NoLock, NULL));
+	return uses_shared((Node *) kluster_coming_expressions(outerPlanState(node), false), &triggers);
 }

@@ -305,7 +305,8 @@ prepare_part(PlanState *node, KlusterCalls calls)
 	if (!IsA(node, ModifyTableState))
 		return;
 	if (calls.volatiles == 0 && may_send_early((ModifyTableState *) node) &&
-		(calls.stables > 0 || kluster_has_repeated_scan(outerPlanState(node))))
+		(calls.stables > 0 || kluster_has_repeated_scan(outerPlanState(node))) &&
+		!kluster_shares_sequence_with_triggers((ModifyTableState *) node))
 		kluster_read_ahead_with_draws(outerPlanState(node));
 	kluster_skip_changed_rows((ModifyTableState *) node);
 	if (calls.volatiles == 0)

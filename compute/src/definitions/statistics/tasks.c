@@ -228,9 +228,8 @@ needs_sample(Relation table, const KlusterStoredTable *stored)
 	return kluster_sizes_differ(rows, analyzed);
 }
 
-/* PostgreSQL does this as the owner of the table. */
-static void
-analyze(Oid relid)
+void
+kluster_analyze_relation(Oid relid)
 {
 	VacuumParams parameters = {.options = VACOPT_ANALYZE, .log_min_duration = Log_autovacuum_min_duration};
 
@@ -261,7 +260,7 @@ take_sample(Relation table, int64 version, uint64 name)
 	is_first = stored.version == version;
 	if (is_first)
 	{
-		kluster_show_as_automatic(RelationGetRelid(table), analyze);
+		kluster_show_as_automatic(RelationGetRelid(table), kluster_analyze_relation);
 		CacheInvalidateRelcache(table);
 		refresh_table();
 		publish(table, &stored, true);
@@ -305,22 +304,42 @@ work_on(Relation table, int tasks)
 	return take_sample(table, stored.version, stored.name);
 }
 
+/* Each compute node has the rows in a file of its own, so a publication only tells it to analyze them. */
+static void
+work_on_view(Relation view, int tasks)
+{
+	Oid relid = RelationGetRelid(view);
+	KlusterStoredTable stored = kluster_stored_table(kluster_name_hash_of(relid));
+
+	if ((tasks & KLUSTER_TO_PUBLISH) != 0)
+		publish(view, &stored, false);
+	else if (stored.version != 0 && stored.version != own_version(relid))
+	{
+		kluster_analyze_relation(relid);
+		set_own_version(relid, stored.version);
+	}
+}
+
 bool
 kluster_do_table_tasks(Oid relid, int tasks)
 {
 	Relation table;
-	bool is_done;
+	bool is_done = true;
 
 	if (!kluster_lock_yielding(relid))
 		return false;
-	if ((!kluster_is_sharded(relid) && get_rel_relkind(relid) != RELKIND_PARTITIONED_TABLE) ||
+	if ((!kluster_is_sharded(relid) && get_rel_relkind(relid) != RELKIND_PARTITIONED_TABLE &&
+		 get_rel_relkind(relid) != RELKIND_MATVIEW) ||
 		get_rel_persistence(relid) == RELPERSISTENCE_TEMP)
 	{
 		kluster_forget_activity(MyDatabaseId, relid);
 		return true;
 	}
 	table = table_open(relid, NoLock);
-	is_done = work_on(table, tasks);
+	if (table->rd_rel->relkind == RELKIND_MATVIEW)
+		work_on_view(table, tasks);
+	else
+		is_done = work_on(table, tasks);
 	table_close(table, NoLock);
 	return is_done;
 }
@@ -347,8 +366,9 @@ kluster_do_database_tasks(int tasks)
 			   sizeof(KlusterStoredTable));
 	foreach(
 		cell,
-		run("SELECT objid, version FROM (SELECT ftrelid FROM pg_foreign_table UNION ALL SELECT partrelid FROM pg_partitioned_table)"
-			" AS tables (objid) LEFT JOIN " VERSIONS " ON relid = objid"))
+		run("SELECT objid, version FROM (SELECT ftrelid FROM pg_foreign_table UNION ALL SELECT partrelid FROM pg_partitioned_table"
+			" UNION ALL SELECT oid FROM pg_class WHERE relkind = 'm') AS tables (objid) LEFT JOIN " VERSIONS
+			" ON relid = objid"))
 	{
 		const int64 *row = lfirst(cell);
 		uint64 name = kluster_name_hash_of((Oid) row[0]);

@@ -13,4 +13,7 @@ extern bool kluster_do_table_tasks(Oid relid, int tasks);
 /* Compares the tables of the database with those on the metadata server, and orders tasks for them. */
 extern bool kluster_do_database_tasks(int tasks);
 
+/* PostgreSQL does this as the owner of the table. */
+extern void kluster_analyze_relation(Oid relid);
+
 #endif

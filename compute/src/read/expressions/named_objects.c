@@ -10,10 +10,14 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
+#include "catalog/pg_policy.h"
+#include "catalog/pg_rewrite.h"
 #include "catalog/pg_type.h"
 #include "common/hashfn.h"
+#include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
 #include "utils/syscache.h"
 
 #include "read/expressions/named_objects.h"
@@ -44,6 +48,8 @@ note_relation(KlusterNamedObjects *named, Oid relid)
 	form = (Form_pg_class) GETSTRUCT(tuple);
 	named->tables = list_concat(named->tables, form->relhassubclass ? find_all_inheritors(relid, NoLock, NULL)
 																	: list_make1_oid(relid));
+	if ((form->relkind == RELKIND_VIEW || form->relrowsecurity) && relid >= FirstNormalObjectId)
+		named->with_code = lappend_oid(named->with_code, relid);
 	named->has_view |= form->relkind == RELKIND_VIEW && relid >= FirstNormalObjectId;
 	named->has_times |= form->relkind == RELKIND_VIEW || form->relrowsecurity;
 	for (AttrNumber column = 1; column <= form->relnatts && !named->has_times; column++)
@@ -99,4 +105,43 @@ kluster_digest_of_names(const List *words)
 			digest += hash_bytes_uint32_extended(function->oid, 0);
 	}
 	return digest;
+}
+
+static List *
+with_trees(List *trees, Oid catalog_id, Oid index, AttrNumber owner, AttrNumber tree, Oid relid)
+{
+	Relation catalog = table_open(catalog_id, AccessShareLock);
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple tuple;
+
+	ScanKeyInit(&key, owner, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(relid));
+	scan = systable_beginscan(catalog, index, true, NULL, 1, &key);
+	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
+	{
+		bool is_null;
+		Datum stored = heap_getattr(tuple, tree, RelationGetDescr(catalog), &is_null);
+
+		if (!is_null)
+			trees = lappend(trees, stringToNode(TextDatumGetCString(stored)));
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return trees;
+}
+
+List *
+kluster_named_definitions(const List *words)
+{
+	List *trees = NIL;
+	ListCell *cell;
+
+	foreach(cell, kluster_named_objects(words).with_code)
+		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_VIEW)
+			trees = with_trees(trees, RewriteRelationId, RewriteRelRulenameIndexId, Anum_pg_rewrite_ev_class,
+							   Anum_pg_rewrite_ev_action, lfirst_oid(cell));
+		else
+			trees = with_trees(trees, PolicyRelationId, PolicyPolrelidPolnameIndexId, Anum_pg_policy_polrelid,
+							   Anum_pg_policy_polqual, lfirst_oid(cell));
+	return trees;
 }

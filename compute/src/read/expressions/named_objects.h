@@ -10,13 +10,17 @@
 
 typedef struct KlusterNamedObjects
 {
-	List *tables;	/* with their partitions */
-	bool has_view;	/* of a user, which can read any table */
-	bool has_times; /* may lead to a value with a date or a time */
+	List *tables;	 /* with their partitions */
+	List *with_code; /* views of users, and tables with policies */
+	bool has_view;	 /* of a user, which can read any table */
+	bool has_times;	 /* may lead to a value with a date or a time */
 } KlusterNamedObjects;
 
 /* In all schemas. `words`: String nodes. */
 extern KlusterNamedObjects kluster_named_objects(const List *words);
+
+/* The queries of these views, and the conditions of these policies. */
+extern List *kluster_named_definitions(const List *words);
 
 /* A digest of the tables and functions that the present search path finds for them. */
 extern uint64 kluster_digest_of_names(const List *words);

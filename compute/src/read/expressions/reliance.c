@@ -285,6 +285,27 @@ digest_of(const KlusterReliance *reliance)
 	return digest;
 }
 
+/* Functions with SECURITY DEFINER, and the views and policies that queries lead to. Each can add more of the others. */
+static void
+note_indirect(Search *search)
+{
+	int definers = 0;
+	int words = 0;
+
+	for (;;)
+	{
+		List *added;
+
+		while (definers < list_length(search->definers))
+			note_body(search, list_nth(search->definers, definers++));
+		if (!search->found.on_user || words == list_length(search->found.words))
+			return;
+		added = list_copy_tail(search->found.words, words);
+		words += list_length(added);
+		(void) note_node((Node *) kluster_named_definitions(added), search);
+	}
+}
+
 KlusterReliance
 kluster_reliance_of(List *expressions)
 {
@@ -293,8 +314,7 @@ kluster_reliance_of(List *expressions)
 
 	(void) note_node((Node *) expressions, &search);
 	on_user = search.found.on_user;
-	for (int i = 0; i < list_length(search.definers); i++)
-		note_body(&search, list_nth(search.definers, i));
+	note_indirect(&search);
 	search.found.on_user = on_user;
 	search.found.digest = digest_of(&search.found);
 	if (search.found.on_formats)

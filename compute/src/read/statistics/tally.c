@@ -4,16 +4,23 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "access/table.h"
+#include "access/xact.h"
+#include "catalog/indexing.h"
 #include "catalog/pg_class.h"
 #include "miscadmin.h"
+#include "postmaster/autovacuum.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 #include "utils/timestamp.h"
 
+#include "base/compat.h"
 #include "read/statistics/activity.h"
 #include "read/statistics/shown_counts.h"
 #include "read/statistics/tally.h"
+#include "remote/connections/level.h"
+#include "table/part.h"
 
 typedef struct Tally
 {
@@ -25,15 +32,26 @@ typedef struct Tally
 	int64 changes; /* since its ANALYZE */
 	bool is_analyzed;
 	int tasks;
+	int level; /* the deepest subtransaction that has saved `rows` */
 } Tally;
+
+/* What the rollback of a subtransaction restores. */
+typedef struct Saved
+{
+	Tally *tally;
+	KlusterOwnRows rows;
+	int former_level;
+	int level;
+} Saved;
 
 /* In the memory of the transaction. */
 static List *tallies = NIL;
+static List *saved = NIL; /* by rising level */
 
 static void
 forget_tallies(void *argument)
 {
-	tallies = NIL;
+	tallies = saved = NIL;
 }
 
 float4
@@ -79,7 +97,8 @@ tally_of(Oid relid)
 	*tally = (Tally){.relid = relid,
 					 .name = shared_name(relid),
 					 .analyzed = kluster_analyzed_rows(relid),
-					 .rows.base = -1};
+					 .rows.base = -1,
+					 .level = 1};
 	caller = MemoryContextSwitchTo(TopTransactionContext);
 	tallies = lappend(tallies, tally);
 	MemoryContextSwitchTo(caller);
@@ -88,39 +107,117 @@ tally_of(Oid relid)
 	return tally;
 }
 
+static Tally *
+tally_to_change(Oid relid)
+{
+	Tally *tally = tally_of(relid);
+
+	if (tally->level < GetCurrentTransactionNestLevel())
+	{
+		MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
+		Saved *entry = palloc(sizeof(Saved));
+
+		*entry = (Saved){tally, tally->rows, tally->level, GetCurrentTransactionNestLevel()};
+		saved = lappend(saved, entry);
+		tally->level = entry->level;
+		MemoryContextSwitchTo(caller);
+	}
+	return tally;
+}
+
+void
+kluster_end_tally_level(int level, bool is_commit)
+{
+	for (int i = list_length(saved) - 1; i >= 0 && ((Saved *) list_nth(saved, i))->level >= level; i--)
+	{
+		Saved *entry = list_nth(saved, i);
+
+		if (!is_commit)
+			entry->tally->rows = entry->rows;
+		entry->tally->level = entry->level = is_commit ? level - 1 : entry->former_level;
+		if (entry->level > entry->former_level)
+			continue;
+		saved = list_delete_nth_cell(saved, i);
+		pfree(entry);
+	}
+}
+
+/* Rows of an outer statement can be sent in a subtransaction, and outlive it. */
+static void
+grow(Tally *tally, double rows)
+{
+	tally->rows.growth += rows;
+	for (int i = list_length(saved) - 1; i >= 0; i--)
+	{
+		Saved *entry = list_nth(saved, i);
+
+		if (entry->level <= kluster_writing_level())
+			break;
+		if (entry->tally == tally)
+			entry->rows.growth += rows;
+	}
+}
+
 void
 kluster_count_rows(Oid relid, CmdType operation, uint64 rows)
 {
-	Tally *tally = tally_of(relid);
+	Tally *tally = tally_to_change(relid);
 
 	tally->changes += (int64) rows;
 	if (operation == CMD_INSERT)
 	{
 		tally->shown.inserted += (int64) rows;
-		tally->rows.growth += (double) rows;
+		grow(tally, (double) rows);
 	}
 	else if (operation == CMD_DELETE)
 	{
 		tally->shown.deleted += (int64) rows;
-		tally->rows.growth -= (double) rows;
+		grow(tally, -(double) rows);
 	}
 	else
 		tally->shown.updated += (int64) rows;
 }
 
+/* Not in place as by ANALYZE, so that a rollback brings the size back. */
+static void
+forget_size(Oid relid)
+{
+	Relation catalog;
+	HeapTuple row;
+
+	if (kluster_analyzed_rows(relid) < 0)
+		return;
+	CommandCounterIncrement();
+	catalog = table_open(RelationRelationId, RowExclusiveLock);
+	row = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(relid));
+	((Form_pg_class) GETSTRUCT(row))->reltuples = -1;
+	((Form_pg_class) GETSTRUCT(row))->relpages = 0;
+	CatalogTupleUpdate(catalog, &row->t_self, row);
+	table_close(catalog, RowExclusiveLock);
+	CommandCounterIncrement();
+}
+
 void
 kluster_count_truncation(Oid relid)
 {
-	Tally *tally = tally_of(relid);
+	Tally *tally = tally_to_change(relid);
+	Oid whole = kluster_table_of_part(relid);
+	LOCKTAG tag;
 
-	tally->changes += (int64) Max(tally->analyzed, 0);
+	forget_size(relid);
+	SET_LOCKTAG_RELATION(tag, MyDatabaseId, whole);
+	if (OidIsValid(whole) && kluster_holds_tag(&tag, AccessExclusiveLock))
+		forget_size(whole);
+	/* Enough for a sample also of a small table, because the other compute nodes learn the size from it. */
+	if (tally->analyzed > 0)
+		tally->changes += (int64) tally->analyzed + autovacuum_anl_thresh;
 	tally->rows = (KlusterOwnRows){0, 0};
 }
 
 void
 kluster_count_analysis(Oid relid, double rows)
 {
-	Tally *tally = tally_of(relid);
+	Tally *tally = tally_to_change(relid);
 
 	tally->is_analyzed = true;
 	tally->analyzed = (float4) rows;

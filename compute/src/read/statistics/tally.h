@@ -1,7 +1,7 @@
 /*
  * tally.h: counts the rows that this transaction changes. Its commit adds them to the activity of the tables (activity.h).
  *
- * The numbers are only for estimates, so they include subtransactions that were rolled back.
+ * As in PostgreSQL, a subtransaction that was rolled back counts for the changes, but not for the size.
  */
 #ifndef KLUSTER_TALLY_H
 #define KLUSTER_TALLY_H
@@ -11,6 +11,9 @@
 #include "nodes/nodes.h"
 
 extern void kluster_count_rows(Oid relid, CmdType operation, uint64 rows);
+extern void kluster_end_tally_level(int level, bool is_commit);
+
+/* Also resets pg_class.reltuples. */
 extern void kluster_count_truncation(Oid relid);
 
 /* The table gets statistics. `rows`: its size; -1: it is partitioned. */

@@ -18,6 +18,7 @@
 #include "utils/lsyscache.h"
 
 #include "table/shown/list_wish.h"
+#include "table/shown/shown_sum.h"
 
 /* No relation has it, so only a negation accepts it. */
 #define OTHER_KIND '-'
@@ -30,6 +31,8 @@ typedef struct Findings
 	bool needs_ordinary;	/* a test would miss the table if it were partitioned */
 	bool needs_partitioned; /* a condition looks for this kind */
 	bool reads_partition_keys;
+	bool reads_children;
+	bool reads_figures; /* see shown_sum.h */
 } Findings;
 
 typedef struct Search
@@ -42,15 +45,11 @@ typedef struct Search
 	bool only_sorts; /* in an ORDER BY that does not decide which rows there are */
 } Search;
 
-/* The parts have the sizes and the counters, so a sum would be wrong without them. */
 static bool
 needs_parts(Oid function)
 {
 	return function == F_PG_PARTITION_TREE || function == F_PG_PARTITION_ROOT ||
-		   function == F_PG_PARTITION_ANCESTORS || function == F_PG_RELATION_SIZE_REGCLASS ||
-		   function == F_PG_RELATION_SIZE_REGCLASS_TEXT || function == F_PG_TABLE_SIZE ||
-		   function == F_PG_INDEXES_SIZE || function == F_PG_TOTAL_RELATION_SIZE ||
-		   function == F_PG_STAT_GET_LIVE_TUPLES;
+		   function == F_PG_PARTITION_ANCESTORS;
 }
 
 static bool
@@ -225,6 +224,7 @@ examine_source(const Search *search, Oid relid)
 {
 	wish_parts(search, relid == ForeignTableRelationId || (search->selects && relid == InheritsRelationId),
 			   KLUSTER_ALL_PARTS);
+	search->found->reads_children |= relid == InheritsRelationId;
 	search->found->reads_partition_keys |= relid == PartitionedRelationId;
 }
 
@@ -257,6 +257,7 @@ examine(Search *search, Node *node)
 	{
 		wish_parts(search, !search->only_sorts && needs_parts(castNode(FuncExpr, node)->funcid),
 				   KLUSTER_ALL_PARTS);
+		found->reads_figures |= !search->only_sorts && kluster_is_summed(castNode(FuncExpr, node)->funcid);
 		found->needs_partitioned |=
 			search->selects && castNode(FuncExpr, node)->funcid == F_PG_PARTITION_TREE;
 		search->is_exact &=
@@ -314,6 +315,12 @@ kluster_list_wish(Query *query)
 	(void) visit((Node *) query, &(Search){.found = &found, .selects = true});
 	/* The test may come later: on a translation of the kind, or in the client. */
 	wish->is_list |= found.reads_kind && !found.needs_partitioned && !found.names_relation;
+	/* A statement that knows of partitions may add their figures up itself. */
+	if (found.reads_figures &&
+		(wish->parts != KLUSTER_NAMED_PARTS || found.reads_children || found.reads_partition_keys))
+		wish->parts = KLUSTER_ALL_PARTS;
+	else
+		wish->is_list |= found.reads_figures && !found.needs_partitioned;
 	if (wish->parts == KLUSTER_NAMED_PARTS)
 		wish->as_ordinary = wish->is_list && (found.needs_ordinary || !found.reads_partition_keys);
 	else
