@@ -306,7 +306,8 @@ prepare_part(PlanState *node, KlusterCalls calls)
 	if (!IsA(node, ModifyTableState))
 		return;
 	if (calls.volatiles == 0 && may_send_early((ModifyTableState *) node) &&
-		(calls.stables > 0 || kluster_has_repeated_scan(outerPlanState(node))))
+		(calls.stables > 0 || kluster_has_repeated_scan(outerPlanState(node))) &&
+		!kluster_shares_sequence_with_triggers((ModifyTableState *) node))
 		kluster_read_ahead_with_draws(outerPlanState(node));
 	kluster_link_direct((ModifyTableState *) node);
 	kluster_lock_before_change((ModifyTableState *) node, calls);
