@@ -28,8 +28,9 @@ test('an installation of the first version still works: rows, sequences and DDL,
   await makeFirstInstallation({ home, hostaddr });
   await kluster('up', '--no-cluster');
   expect(await kluster('doctor')).toContain('No differences');
-  // The manager renews the text key of `countries`, and the doctor finds no difference meanwhile.
-  const earlierIndexes = "SELECT index_name FROM kluster.index_states WHERE state <> 'ready'";
+  // The manager renews the text key of `countries` and adds stamps, and the doctor finds no difference meanwhile.
+  const earlierIndexes = `SELECT index_name FROM kluster.index_states WHERE state <> 'ready'
+    UNION SELECT ftrelid FROM pg_foreign_table WHERE ftoptions::text !~ 'stamps'`;
   await vi.waitUntil(
     async () => {
       expect(await kluster('doctor')).toContain('No differences');

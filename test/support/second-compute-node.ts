@@ -116,14 +116,15 @@ async function foreignKeys(node: ComputeNode, session: Client): Promise<[SqlRow[
 
 /**
  * The differences between the MySQL tables of a database and its catalog: tables, columns with their order,
- * and foreign keys.
+ * stamps and foreign keys.
  */
 export async function misplacedTables(node: ComputeNode, session: Client): Promise<string[]> {
   const [keys, keysFound] = await foreignKeys(node, session);
   const { rows: catalog } = await session.query<SqlRow>(
     `SELECT s.id || ':' || current_database() || '_$$_' || n.nspname || '.' || c.relname AS place,
             (SELECT coalesce(string_agg(attname, ',' ORDER BY attname), '') FROM pg_attribute
-              WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS columns
+              WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)
+            || ' ' || coalesce(substring(ftoptions::text, 'stamps=(.)'), '0') AS columns
        FROM pg_foreign_table f JOIN pg_class c ON c.oid = f.ftrelid JOIN pg_namespace n ON n.oid = c.relnamespace
        JOIN kluster.shards() s ON ftoptions && ARRAY['shard=' || s.id, 'shard=all']`,
   );
@@ -133,7 +134,8 @@ export async function misplacedTables(node: ComputeNode, session: Client): Promi
         node,
         id,
         `SELECT CONCAT(${String(id)}, ':', TABLE_SCHEMA, '.', TABLE_NAME) AS place,
-                IFNULL(GROUP_CONCAT(IF(COLUMN_NAME IN ('kluster_row_id', 'kluster_no_column') OR COLUMN_NAME LIKE 'kluster$%', NULL, COLUMN_NAME) ORDER BY BINARY COLUMN_NAME), '') AS columns
+                CONCAT(IFNULL(GROUP_CONCAT(IF(COLUMN_NAME IN ('kluster_row_id', 'kluster_no_column', 'kluster_birth', 'kluster_version') OR COLUMN_NAME LIKE 'kluster$%', NULL, COLUMN_NAME) ORDER BY BINARY COLUMN_NAME), ''),
+                       ' ', SUM(IF(COLUMN_NAME = 'kluster_birth', 1 + (COLUMN_KEY <> ''), 0))) AS columns
            FROM information_schema.COLUMNS WHERE LOCATE('_$$_', TABLE_SCHEMA) > 0 GROUP BY TABLE_SCHEMA, TABLE_NAME`,
       ),
     ),

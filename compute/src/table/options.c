@@ -107,6 +107,10 @@ check_value(DefElem *element)
 		ereport(ERROR, (errcode(ERRCODE_FDW_INVALID_ATTRIBUTE_VALUE),
 						errmsg("invalid value of option %s: \"%s\"", KLUSTER_OVERFLOW, value),
 						errhint("It is a length of at least %d.", KLUSTER_STAND_IN_END)));
+	if (strcmp(element->defname, KLUSTER_STAMPS) == 0 &&
+		(strlen(value) != 1 || strchr("012", *value) == NULL))
+		ereport(ERROR, (errcode(ERRCODE_FDW_INVALID_ATTRIBUTE_VALUE),
+						errmsg("invalid value of option %s: \"%s\"", KLUSTER_STAMPS, value)));
 	if (strcmp(element->defname, "key") == 0 || strcmp(element->defname, "managed") == 0)
 		(void) defGetBoolean(element);
 	else if (*value == '\0')

@@ -23,7 +23,7 @@ typedef enum KlusterStamps
 	KLUSTER_INDEXED_STAMPS
 } KlusterStamps;
 
-/* The table option with this number, unless it is 0. Dumps do not show it. definitions/tables/ddl_stamps.h decides it. */
+/* The table option with this number; tables of earlier versions lack it. Dumps do not show it. definitions/tables/ddl_stamps.h decides it. */
 #define KLUSTER_STAMPS "stamps"
 
 #endif

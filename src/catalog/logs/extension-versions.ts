@@ -18,3 +18,7 @@ export async function clustersWithExtensionBefore(
 /** Clusters with a compute node that has last run an extension without index columns. */
 export const clustersWithEarlierNodes = (sql: Sql): Promise<ReadonlySet<ClusterId>> =>
   clustersWithExtensionBefore(sql, '1.4');
+
+/** Clusters with a compute node that would not maintain the stamps of rows. */
+export const clustersWithoutStamps = (sql: Sql): Promise<ReadonlySet<ClusterId>> =>
+  clustersWithExtensionBefore(sql, '1.9');

@@ -26,6 +26,8 @@ export interface IndexedTable extends TablePlace {
   readonly rows: number;
   /** Whether compute nodes compute columns for its indexes. */
   readonly hasColumns: boolean;
+  /** Whether it is from before the stamps for row locks (`compute/src/table/row_stamps.h`). */
+  readonly lacksStamps: boolean;
   readonly flawed: readonly FlawedIndex[];
 }
 
@@ -50,17 +52,22 @@ const relationOf = ({ schema, name }: TablePlace): string =>
 const selectIndexes = `
   SELECT nspname::text AS schema, own.relname::text AS name, greatest(own.reltuples, 0) AS rows,
          computed.table_name IS NOT NULL AS has_columns, index.relname::text AS index, flawed.state, flawed.reason,
-         EXISTS (SELECT FROM pg_constraint WHERE conindid = index.oid) AS is_of_constraint
+         EXISTS (SELECT FROM pg_constraint WHERE conindid = index.oid) AS is_of_constraint,
+         unstamped.table_name IS NOT NULL AS lacks_stamps
     FROM (SELECT DISTINCT table_name::oid FROM kluster.index_columns) AS computed
     FULL JOIN (SELECT table_name::oid, index_name, state, reason FROM kluster.index_states WHERE state <> 'ready') AS flawed
          USING (table_name)
+    FULL JOIN (SELECT ftrelid AS table_name FROM pg_foreign_table JOIN pg_class ON oid = ftrelid
+                WHERE ftserver = (SELECT oid FROM pg_foreign_server WHERE srvname = 'kluster') AND 'managed=true' = ANY (ftoptions)
+                  AND NOT ftoptions && '{stamps=0,stamps=1,stamps=2}' AND relnamespace <> 'kluster'::regnamespace
+                  AND relpersistence <> 't') AS unstamped USING (table_name)
     JOIN pg_class AS own ON own.oid = table_name AND own.relkind <> 'p'
     JOIN pg_namespace AS schema ON schema.oid = own.relnamespace
     LEFT JOIN pg_class AS index ON index.oid = flawed.index_name
    ORDER BY rows, nspname, own.relname, index.relname`;
 
 /**
- * The tables of the session's database with index columns or flawed indexes, smallest first.
+ * The tables of the session's database with index columns, with flawed indexes or without stamps, smallest first.
  * @returns null if the database has an earlier version of the extension
  */
 export async function readIndexedTables(
@@ -82,7 +89,13 @@ export async function readIndexedTables(
       flawed.push({ name, state, reason, isOfConstraint: row['is_of_constraint'] === true });
     }
     const [rows, hasColumns] = [numberOf(row, 'rows'), row['has_columns'] === true];
-    tables.set(placeText(place), { ...place, rows, hasColumns, flawed });
+    tables.set(placeText(place), {
+      ...place,
+      rows,
+      hasColumns,
+      flawed,
+      lacksStamps: row['lacks_stamps'] === true,
+    });
   }
   return [...tables.values()];
 }
@@ -151,6 +164,11 @@ export async function rebuildIndexes(session: SqlSession, table: TablePlace): Pr
   await session.query(`REINDEX TABLE CONCURRENTLY ${relationOf(table)}`);
   // InnoDB may have computed its statistics at the begin of the copy. MySQL would read the whole table until it does so again.
   await session.query(`ANALYZE ${relationOf(table)}`);
+}
+
+/** Others read and write the table meanwhile. */
+export async function addStamps(session: SqlSession, table: TablePlace): Promise<void> {
+  await session.query(`REINDEX (STAMPS) TABLE CONCURRENTLY ${relationOf(table)}`);
 }
 
 /** Otherwise a statement would go on for hours after its session was cut. */

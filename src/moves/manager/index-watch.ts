@@ -1,5 +1,5 @@
 import { unfinishedJobs } from '../../catalog/inspection.ts';
-import { clustersWithEarlierNodes } from '../../catalog/logs/extension-versions.ts';
+import { clustersWithEarlierNodes, clustersWithoutStamps } from '../../catalog/logs/extension-versions.ts';
 import { errorText } from '../../core/errors/kluster-error.ts';
 import { groupBy } from '../../core/group-by.ts';
 import type { ClusterId } from '../../core/ids.ts';
@@ -44,6 +44,7 @@ export class IndexWatch {
   readonly #services: Services;
   readonly #loop: WatchLoop<ClusterId>;
   readonly #clusters = new Map<ClusterId, Watched>();
+  #withoutStamps: ReadonlySet<ClusterId> = new Set();
   #working = 0;
 
   constructor(context: WatchContext, services: Services) {
@@ -71,15 +72,17 @@ export class IndexWatch {
 
   async #refresh(signal: AbortSignal): Promise<void> {
     const { catalog, liveness } = this.#services;
-    const { all, earlier, unwritable, jobs } = await catalog.database.read(
+    const { all, earlier, withoutStamps, unwritable, jobs } = await catalog.database.read(
       async (sql) => ({
         all: await catalog.computeNodes.list(sql),
         earlier: await clustersWithEarlierNodes(sql),
+        withoutStamps: await clustersWithoutStamps(sql),
         unwritable: await catalog.sides.unwritable(sql),
         jobs: await unfinishedJobs(sql),
       }),
       signal,
     );
+    this.#withoutStamps = withoutStamps;
     const clusters = groupBy(all, ({ clusterId }) => clusterId);
     for (const gone of this.#loop.removeOthers(new Set(clusters.keys()))) this.#clusters.delete(gone);
     for (const [id, nodes] of clusters) {
@@ -88,7 +91,10 @@ export class IndexWatch {
         isBusy || earlier.has(id) || unwritable.has(id)
           ? []
           : nodes.filter(({ status }) => status === 'active');
-      const processes = comps.map((comp) => liveness.instance(comp)?.pid ?? 0).join();
+      const processes = [
+        withoutStamps.has(id),
+        ...comps.map((comp) => liveness.instance(comp)?.pid ?? 0),
+      ].join();
       const watched = this.#clusters.get(id) ?? { comps, processes, failedLooks: 0, attempts: new Map() };
       this.#clusters.set(id, watched);
       this.#loop.add(id);
@@ -107,7 +113,7 @@ export class IndexWatch {
     const work = await findIndexWork([addressOf(first), ...others.map(addressOf)], signal);
     if (work === null) return this.#later(cluster);
     watched.failedLooks = 0;
-    const needed = jobsFor(cluster, work);
+    const needed = jobsFor(cluster, this.#withoutStamps.has(cluster) ? { ...work, unstamped: [] } : work);
     watched.attempts = new Map([...watched.attempts].filter(([key]) => needed.has(key)));
     const due = [...needed].filter(([key]) => (watched.attempts.get(key)?.nextAt ?? 0) <= performance.now());
     if (due.length > 0 && this.#working >= mostClusters) return spread(crowdedMs);
@@ -151,13 +157,16 @@ interface TableJob {
 }
 
 /** By their type and their table. */
-function jobsFor(cluster: ClusterId, { stale, incomplete }: IndexWork): ReadonlyMap<string, TableJob> {
+function jobsFor(
+  cluster: ClusterId,
+  { stale, unstamped, incomplete }: IndexWork,
+): ReadonlyMap<string, TableJob> {
   const job = (jobType: string, table: string, more: JsonObject = {}): [string, TableJob] => [
     `${jobType} ${table}`,
     { jobType, paras: { cluster_id: String(cluster), table_list: [table], ...more } },
   ];
   return new Map([
     ...incomplete.map((table) => job('check_indexes', table, { repair: '1', only_missing: '1' })),
-    ...stale.map((table) => job('rebuild_indexes', table)),
+    ...[...stale, ...unstamped].map((table) => job('rebuild_indexes', table)),
   ]);
 }

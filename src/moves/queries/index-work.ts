@@ -11,6 +11,7 @@ import type { SqlAddress } from '../../engines/sql.ts';
 /** The tables of a cluster whose indexes need a job, as `table_list` names them. */
 export interface IndexWork {
   readonly stale: readonly string[];
+  readonly unstamped: readonly string[];
   /** They have rows that are not computed. */
   readonly incomplete: readonly string[];
 }
@@ -72,7 +73,8 @@ export async function findIndexWork(
   if (nodes.flat().some(({ flawed }) => flawed.some(({ state }) => state === 'outdated')))
     for (const other of others)
       nodes.push((await inEachDatabase(other, signal, readIndexedTables)).flatMap((tables) => tables ?? []));
-  return { stale: staleTables(nodes), incomplete };
+  const unstamped = nodes[0]?.filter(({ lacksStamps }) => lacksStamps).map(placeText) ?? [];
+  return { stale: staleTables(nodes), unstamped, incomplete };
 }
 
 const queryCanceled = '57014';

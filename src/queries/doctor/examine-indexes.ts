@@ -107,6 +107,9 @@ class Examination implements IndexReport {
       for (const index of table.flawed)
         if (isFirst || index.state === 'outdated') this.#report(table, index, comp);
     if (!isFirst) return;
+    const unstamped = tables.filter(({ lacksStamps }) => lacksStamps).length;
+    const why = `tables that have no index for row locks yet: ${String(unstamped)}`;
+    if (unstamped > 0) this.notices.push(finding('index_earlier', `${this.where} database ${database}`, why));
     const partitions = await readGroupedPartitions(session);
     this.notices.push(...groupsApart(partitions, `${this.where} database ${database}`));
     for (const table of tables) if (table.hasColumns) await this.#compare(session, table);

@@ -1,5 +1,6 @@
 import { afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { besideEarlierNode } from '../../support/earlier-node.ts';
 import { rowsAt, startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
 import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
 
@@ -154,7 +155,67 @@ test('the entry of a text key is locked without its row and without a gap', asyn
       await session.query(`SELECT 1 FROM ${query}`);
       const locks = await atShard(`SELECT DISTINCT INDEX_NAME, LOCK_MODE FROM performance_schema.data_locks
         WHERE LOCK_TYPE = 'RECORD' AND OBJECT_NAME = 't'`);
-      expect.soft(`${query}: ${locks}`).toBe(`${query}: kluster_key_lock S,REC_NOT_GAP`);
+      expect(`${query}: ${locks}`).toBe(`${query}: kluster_key_lock S,REC_NOT_GAP`);
     }
   });
+});
+
+const upgrade = 'REINDEX (STAMPS) TABLE CONCURRENTLY t';
+
+async function createEarlier(more: string): Promise<void> {
+  await besideEarlierNode(pair.node, async () => {
+    await run(
+      `CREATE TABLE t (id text PRIMARY KEY, n int, tags int[]); INSERT INTO t SELECT repeat('x', n), n FROM generate_series(765, 768) AS n`,
+    );
+    await expect(run(upgrade)).rejects.toMatchObject({ code: '55000' });
+  });
+  await run(more);
+  expect(await stampsOf()).toBe('none');
+}
+
+test.for([
+  'ALTER TABLE t SET (shard = all)',
+  'ALTER TABLE t ADD parent text REFERENCES t ON DELETE CASCADE',
+  'CREATE INDEX ON t USING gin (tags)',
+  Array.from({ length: 4 }, () => 'CREATE INDEX ON t USING gin (tags)').join('; '),
+  "SET kluster.small_table_rows = 1; ALTER TABLE t ADD note text DEFAULT 'a'",
+])('an earlier table gets stamps without a copy after %s', async (more) => {
+  await createEarlier(more);
+  const file = `SELECT SPACE FROM information_schema.INNODB_TABLESPACES WHERE NAME = '${database}/t'`;
+  const before = await atShard(file);
+  await run(`${upgrade}; ${upgrade}`);
+  expect([await stampsOf(), await atShard(file)]).toEqual(['id 766', before]);
+});
+
+test('stamps that only the shard has are taken as they are', async () => {
+  await createStamped();
+  await run(`UPDATE pg_foreign_table SET ftoptions = array_remove(ftoptions, 'stamps=2'); ${upgrade}`);
+  expect([await stampsOf(), await valuesOf()]).toEqual(['id', stamped]);
+});
+
+test('stamps count only after earlier transactions, and neither the wait nor a kill disturbs writers', async () => {
+  await createEarlier('SELECT');
+  const [holder, writer, killed] = [await other.session(), await other.session(), await pair.node.session()];
+  const parts =
+    "SELECT COUNT(*) FROM information_schema.COLUMNS WHERE TABLE_NAME = 't' AND COLUMN_NAME = 'kluster_birth'";
+  const untilBuilt = () => expect.poll(() => atShard(`${parts} AND COLUMN_KEY <> ''`), patiently).toBe('1');
+  await holder.query('BEGIN; LOCK t IN ROW SHARE MODE');
+  killed.on('error', () => null);
+  const ended = expect(killed.query(upgrade)).rejects.toMatchObject({ code: '57P01' });
+  await untilBuilt();
+  await writer.query("INSERT INTO t VALUES ('a')");
+  await run(
+    `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query = '${upgrade}' AND state = 'active'`,
+  );
+  await ended;
+  await expect.poll(() => atShard(parts), patiently).toBe('0');
+  const upgraded = run(upgrade);
+  await untilBuilt();
+  await writer.query("INSERT INTO t VALUES ('b')");
+  expect((await writer.query("SELECT FROM pg_foreign_table WHERE ftoptions::text ~ 'stamps'")).rowCount).toBe(
+    0,
+  );
+  await holder.query('COMMIT');
+  await upgraded;
+  expect(await stampsOf()).toBe('id 766');
 });

@@ -91,6 +91,9 @@ async function restartNode(comp: number, writer: EarlierApplication): Promise<Ea
 async function expectRenewed(session: EarlierApplication): Promise<void> {
   const unready = `SELECT index_name::text, state, reason FROM kluster.index_states WHERE state <> 'ready'`;
   await expect.poll(() => session.rows(unready), patiently).toEqual([]);
+  const unstamped = `SELECT ftrelid::regclass::text FROM pg_foreign_table
+    WHERE 'stamps=2' <> ALL (ftoptions) AND ftrelid::regclass::text !~ '^kluster[.]'`;
+  await expect.poll(() => session.rows(unstamped), patiently).toEqual([]);
   const names = earlierTables.map(({ name }) => `'${name}'`).join();
   const unknown = `SELECT unnest(ARRAY[${names}]) EXCEPT SELECT tablename::text FROM pg_stats`;
   await expect.poll(() => session.rows(unknown), patiently).toEqual([]);

@@ -10,6 +10,7 @@ const seen = (states: Readonly<Record<string, string>>): readonly IndexedTable[]
     name: 'Line.Item',
     rows: 0,
     hasColumns: true,
+    lacksStamps: false,
     flawed: Object.entries(states).map(([name, state]) => ({
       name,
       state,

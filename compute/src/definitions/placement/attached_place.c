@@ -51,7 +51,7 @@ is_empty(const KlusterTableShape *place)
 {
 	return !kluster_has_rows(place) &&
 		   !kluster_has_row(kluster_ddl_connection(place->shard),
-							psprintf("SELECT 1 FROM %s LIMIT 1 FOR SHARE",
+							psprintf("SELECT 1 FROM %s FORCE INDEX (PRIMARY) LIMIT 1 FOR SHARE",
 									 kluster_table_text(place->database, place->table)));
 }
 

@@ -30,6 +30,7 @@
 #include "definitions/indexes/index_change.h"
 #include "definitions/indexes/index_enum.h"
 #include "definitions/indexes/reindex.h"
+#include "definitions/indexes/stamp_upgrade.h"
 #include "definitions/keys/ddl_index.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
@@ -181,7 +182,11 @@ renew_indexes(const KlusterCall *call, Node *statement)
 		return;
 	}
 	require_unused(relid, "REINDEX");
-	kluster_alter_online(relid, statement, call->context == PROCESS_UTILITY_TOPLEVEL, kluster_renew_indexes);
+	if (kluster_asks_for_stamps(castNode(ReindexStmt, statement)))
+		kluster_upgrade_stamps(relid);
+	else
+		kluster_alter_online(relid, statement, call->context == PROCESS_UTILITY_TOPLEVEL,
+							 kluster_renew_indexes);
 }
 
 static void

@@ -20,6 +20,7 @@
 #include "definitions/distribution/request.h"
 #include "definitions/distribution/whole_table.h"
 #include "definitions/indexes/reindex.h"
+#include "definitions/indexes/stamp_upgrade.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_entry.h"
@@ -254,7 +255,7 @@ reindex(const KlusterCall *call, Oid relid)
 																		  : "REINDEX TABLE");
 	if (!kluster_replaying())
 		PreventCommandIfReadOnly("REINDEX");
-	if (kluster_replaying() || kluster_renews_indexes(relid, statement))
+	if (kluster_replaying() || kluster_asks_for_stamps(statement) || kluster_renews_indexes(relid, statement))
 		define_and_log(call);
 	else
 		kluster_repair_indexes(relid);

@@ -32,12 +32,11 @@ kluster_forget_stamps(void)
 static void
 set_stamps(Oid relid, KlusterStamps stamps)
 {
-	kluster_set_table_option(relid, KLUSTER_STAMPS,
-							 stamps == KLUSTER_NO_STAMPS ? NULL : psprintf("%d", stamps));
+	kluster_set_table_option(relid, KLUSTER_STAMPS, psprintf("%d", stamps));
 }
 
-static void
-decide_stamps(Oid relid, KlusterStamps stamps)
+void
+kluster_decide_stamps(Oid relid, KlusterStamps stamps)
 {
 	MemoryContext caller = MemoryContextSwitchTo(kluster_track_context());
 
@@ -84,9 +83,15 @@ kluster_share_stamps(void)
 		kluster_decide(decision.data);
 }
 
+bool
+kluster_may_add_stamps(void)
+{
+	return kluster_follows_new_rule("stamps", true);
+}
+
 /* The tables of the extension need none. */
-static KlusterStamps
-possible_stamps(const KlusterTableShape *shape)
+KlusterStamps
+kluster_possible_stamps(const KlusterTableShape *shape)
 {
 	return get_rel_namespace(shape->relid) == get_namespace_oid("kluster", true)
 			   ? KLUSTER_NO_STAMPS
@@ -98,18 +103,17 @@ review_table(Oid relid)
 {
 	const KlusterTableShape *shape = kluster_read_shape(relid);
 	bool is_new = kluster_shape_at_shards(relid) == NULL;
-	KlusterStamps wanted = possible_stamps(shape);
+	KlusterStamps wanted = kluster_possible_stamps(shape);
+	bool is_free = is_new && kluster_may_add_stamps();
 
-	if (!is_new)
-		wanted = Min(wanted, shape->stamps);
-	else if (!kluster_follows_new_rule("stamps", wanted != KLUSTER_NO_STAMPS))
-		wanted = KLUSTER_NO_STAMPS;
-	if (wanted == shape->stamps)
+	if (!is_free)
+		wanted = is_new ? KLUSTER_NO_STAMPS : Min(wanted, shape->stamps);
+	if (wanted == shape->stamps && (!is_free || list_member_oid(decided, relid)))
 		return;
 	LockRelationOid(relid, AccessExclusiveLock);
 	if (!is_new)
 		kluster_spread_locks();
-	decide_stamps(relid, wanted);
+	kluster_decide_stamps(relid, wanted);
 }
 
 void

@@ -8,6 +8,17 @@
 
 #include "postgres.h"
 
+#include "table/table_shape.h"
+
+/* Do all compute nodes maintain them? */
+extern bool kluster_may_add_stamps(void);
+
+/* What a new table with this shape gets. */
+extern KlusterStamps kluster_possible_stamps(const KlusterTableShape *shape);
+
+/* Changes the catalogs for a locked table: on this compute node now, and on the others with the entry. */
+extern void kluster_decide_stamps(Oid relid, KlusterStamps stamps);
+
 /* Decides for the tables that the statement has changed so far. Call it before their shards are changed; it can be repeated. */
 extern void kluster_review_stamps(void);
 

@@ -161,7 +161,8 @@ select_text(const Copy *copy, const char *after, int rows)
 	foreach(cell, kluster_stored_columns(kluster_first_mirror(), copy->table))
 		appendStringInfo(&sql, "%s%s", sql.len == 0 ? "SELECT " : ", ",
 						 ((const KlusterStoredColumn *) lfirst(cell))->name);
-	appendStringInfo(&sql, " FROM %s", copy->table);
+	/* A lock in another index that has all columns would not keep writers away. */
+	appendStringInfo(&sql, " FROM %s%s", copy->table, copy->key == NIL ? "" : " FORCE INDEX (PRIMARY)");
 	if (after != NULL)
 		appendStringInfo(&sql, " WHERE %s", after);
 	foreach(cell, copy->key)

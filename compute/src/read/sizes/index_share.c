@@ -23,7 +23,7 @@
 /* A secondary index of MySQL. An index of PostgreSQL can have several, or none. */
 typedef struct Tree
 {
-	Oid index;
+	Oid index; /* InvalidOid: KLUSTER_KEY_LOCK, which counts for the table */
 	int64 pages;
 	int width; /* of an entry, without the primary key */
 } Tree;
@@ -89,7 +89,7 @@ pages_of_trees(const List *trees, Oid index, int64 file_pages, int64 row_pages, 
 	{
 		const Tree *tree = lfirst(cell);
 
-		if (!OidIsValid(index) || tree->index == index)
+		if (OidIsValid(index) ? tree->index == index : OidIsValid(tree->index))
 			pages += 1 + (int64) (shared * ((is_counted ? tree->pages : tree->width + key_width) / whole));
 	}
 	return pages;
@@ -102,6 +102,7 @@ kluster_index_share(Relation table, const KlusterTableShape *place, uint32 shard
 	int64 file_pages = file_size / PAGE_SIZE_AT_SHARD;
 	int key_width = ROW_ID_WIDTH;
 	int row_width = ROW_OVERHEAD + get_rel_data_width(table, NULL);
+	Tree key_lock = {.width = ENTRY_OVERHEAD + sizeof(int64)};
 	List *trees = NIL;
 	int64 row_pages;
 	int64 pages;
@@ -115,6 +116,11 @@ kluster_index_share(Relation table, const KlusterTableShape *place, uint32 shard
 			key_width = width_of(each);
 		trees = add_trees(trees, each, lfirst_oid(cell) == primary, place, shard);
 		index_close(each, AccessShareLock);
+	}
+	if (trees != NIL && place->stamps == KLUSTER_INDEXED_STAMPS)
+	{
+		key_lock.pages = kluster_index_pages(shard, place, KLUSTER_KEY_LOCK);
+		trees = lappend(trees, &key_lock);
 	}
 	row_pages = trees == NIL ? KLUSTER_NO_SIZE : kluster_index_pages(shard, place, "PRIMARY");
 	pages = pages_of_trees(trees, index, file_pages, row_pages, row_width, key_width);

@@ -1,13 +1,16 @@
 import Type from 'typebox';
 import { Check } from 'typebox/value';
+import { clustersWithoutStamps } from '../../../catalog/logs/extension-versions.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { clusterId } from '../../../core/ids.ts';
 import { isInUse } from '../../../core/model.ts';
 import {
+  addStamps,
   isStale,
   placeText,
   readIndexedTables,
   rebuildIndexes,
+  type IndexedTable,
   type TablePlace,
 } from '../../../engines/postgres/indexes.ts';
 import { readShardedTables } from '../../../engines/postgres/sharded-tables.ts';
@@ -27,7 +30,9 @@ import { admitIndexJob, chooseIndexedTables, ChosenTables, indexParas } from './
 import { givingWay, indexDeadlineMs } from './give-way.ts';
 
 /** Free disk space, relative to the size of the table: for its copy with the new indexes, and for the binary log of the copy. */
-const roomFactor = 2.5;
+const roomForCopy = 2.5;
+/** The same for the index of the stamps, and for sorting it. */
+const roomForStamps = 1;
 
 const MovedTables = Type.Object({ tables: Type.Array(MovingTable) });
 
@@ -42,7 +47,8 @@ export const rebuildIndexesMission = defineMission<Services>()({
   example: { cluster_id: '1' },
   doneText: 'OK',
   admit: admitIndexJob,
-  prepare: (context, given) => chooseIndexedTables(context, given, ({ flawed }) => flawed.some(isStale)),
+  prepare: (context, given) =>
+    chooseIndexedTables(context, given, ({ flawed, lacksStamps }) => lacksStamps || flawed.some(isStale)),
 
   plan: (_, { cluster, tables }) =>
     serial('rebuild_indexes', `rebuild indexes of cluster ${String(cluster)}`, [
@@ -66,20 +72,30 @@ async function rebuild(context: Context, cluster: number, table: TablePlace): Pr
   const name = placeText(table);
   context.work({ doing: `rebuilding the indexes of ${name}`, done: 0, total: 0 });
   await givingWay(context, { cluster, table }, async (session) => {
-    const staleIndexes = async (): Promise<readonly string[]> =>
-      (await readIndexedTables(session, table.homeDatabase))
-        ?.find((one) => placeText(one) === name)
-        ?.flawed.filter(isStale)
-        .map((index) => index.name) ?? [];
-    // An earlier attempt may have rebuilt them.
-    const stale = await staleIndexes();
-    if (stale.length === 0) return;
-    const obstacle = await examineShards(context, cluster, table);
+    const read = async (): Promise<IndexedTable | undefined> =>
+      (await readIndexedTables(session, table.homeDatabase))?.find((one) => placeText(one) === name);
+    // An earlier attempt may have done the work.
+    const { flawed = [], lacksStamps = false } = (await read()) ?? {};
+    const stale = flawed.filter(isStale).map((index) => index.name);
+    const earlier = await context.services.catalog.database.read(clustersWithoutStamps, context.signal);
+    const getsStamps = lacksStamps && !earlier.has(clusterId(cluster));
+    if (stale.length === 0 && !getsStamps) return;
+    const obstacle = await examineShards(
+      context,
+      cluster,
+      table,
+      stale.length > 0 ? roomForCopy : roomForStamps,
+    );
     if (obstacle !== null) return context.note(`${name} stays as it is: ${obstacle}`);
-    await rebuildIndexes(session, table);
-    if ((await staleIndexes()).length > 0)
-      throw new KlusterError('indexes_not_rebuilt', `REINDEX has left the indexes of ${name} as they were`);
-    await context.note(`rebuilt in ${name}: ${stale.join(', ')}`);
+    if (stale.length > 0) {
+      await rebuildIndexes(session, table);
+      if ((await read())?.flawed.some(isStale) === true)
+        throw new KlusterError('indexes_not_rebuilt', `REINDEX has left the indexes of ${name} as they were`);
+      await context.note(`rebuilt in ${name}: ${stale.join(', ')}`);
+    }
+    if (!getsStamps) return;
+    await addStamps(session, table);
+    await context.note(`${name} has got the stamps for row locks`);
   });
 }
 
@@ -91,6 +107,7 @@ async function examineShards(
   { services, signal }: Context,
   cluster: number,
   place: TablePlace,
+  roomFactor: number,
 ): Promise<string | null> {
   const { catalog, agents } = services;
   const compute = await answeringCompute(services, clusterId(cluster), signal);

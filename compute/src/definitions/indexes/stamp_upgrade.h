@@ -1,0 +1,19 @@
+/*
+ * stamp_upgrade.h: REINDEX (STAMPS) TABLE, which gives a table of an earlier version its stamps (table/row_stamps.h).
+ *
+ * The shard adds the columns and builds the index while others write, because these need not know about them. Then the table is locked
+ * for a moment. So all transactions that have locked rows without the index have ended before the first one relies on it.
+ */
+#ifndef KLUSTER_STAMP_UPGRADE_H
+#define KLUSTER_STAMP_UPGRADE_H
+
+#include "postgres.h"
+
+#include "nodes/parsenodes.h"
+
+extern bool kluster_asks_for_stamps(const ReindexStmt *statement);
+
+/* For the table and its partitions, which the statement has locked against other DDL. */
+extern void kluster_upgrade_stamps(Oid relid);
+
+#endif
