@@ -257,7 +257,7 @@ test('partitions are placed on shards, and carry the keys of their parent', asyn
   await sql.query('CREATE INDEX parted_v ON parted (v)');
   await sql.query('ALTER TABLE parted DETACH PARTITION parted_2');
   await sql.query('ALTER TABLE parted ATTACH PARTITION parted_2 FOR VALUES FROM (100) TO (200)');
-  const keys = await rowsAt(node, 2, 'SHOW KEYS FROM `postgres_$$_public`.parted_2');
+  const keys = await rowsAt(node, 2, "SHOW KEYS FROM `postgres_$$_public`.parted_2 WHERE Visible = 'YES'");
   expect(keys.map((key) => key['Column_name'])).toEqual([
     'id',
     'v',

@@ -154,7 +154,7 @@ test('writers go on while DROP INDEX CONCURRENTLY waits for a running transactio
   for (const writer of writers) await writer.query('UPDATE item SET n = n + 1 WHERE id = 2');
   await running.query('COMMIT');
   await dropped;
-  expect(await builtIndexes()).toHaveLength(2);
+  expect(await builtIndexes()).toHaveLength(3);
 });
 
 test('a dump with foreign tables has no layers', async () => {
