@@ -50,7 +50,6 @@
 #include "remote/transactions/isolation.h"
 #include "table/keys/earlier_key.h"
 #include "table/table_shape.h"
-#include "table/watched_action.h"
 #include "topology/closure.h"
 #include "topology/freshness.h"
 #include "topology/topology.h"
@@ -109,7 +108,6 @@ _PG_init(void)
 	kluster_after_log_round = kluster_schedule_statistics;
 	kluster_repeats_statement = kluster_replaying;
 	kluster_find_hidden_tables = kluster_hidden_tables;
-	kluster_watches_all_actions = kluster_are_rows_followed;
 	kluster_update_init();
 	kluster_takeover_init();
 	kluster_redirect_direct_calls();

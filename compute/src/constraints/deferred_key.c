@@ -40,15 +40,14 @@ typedef struct Pending
 	uint64 number;
 } Pending;
 
-/* The checks that wait for the end of a running statement, in its memory. */
-typedef struct StatementChecks
+/* The round of a running statement, in its memory. */
+typedef struct StatementRound
 {
 	dlist_node link;
 	EState *estate;
-	List *checks;
 	uint64 round; /* 0: none has begun */
 	MemoryContextCallback forget;
-} StatementChecks;
+} StatementRound;
 
 static dlist_head statements = DLIST_STATIC_INIT(statements);
 
@@ -72,74 +71,40 @@ kluster_is_deferred_now(Oid constraint, bool initially)
 	return initially;
 }
 
-static bool
-is_deferred(const KlusterForeignKey *key)
-{
-	return key->deferrable && kluster_is_deferred_now(key->constraint, key->deferred);
-}
-
-static int
-changing_parts(const PlannedStmt *statement)
-{
-	int parts = IsA(statement->planTree, ModifyTable);
-	ListCell *cell;
-
-	foreach(cell, statement->subplans)
-		parts += lfirst(cell) != NULL && IsA(lfirst(cell), ModifyTable);
-	return parts;
-}
-
-bool
-kluster_can_hold_later(const KlusterForeignKey *key, const EState *estate)
-{
-	return key->relid == key->referenced || is_deferred(key) ||
-		   (estate != NULL && estate->es_plannedstmt != NULL && changing_parts(estate->es_plannedstmt) > 1);
-}
-
 static void
 forget_statement(void *argument)
 {
-	dlist_delete(&((StatementChecks *) argument)->link);
+	dlist_delete(&((StatementRound *) argument)->link);
 }
 
-static StatementChecks *
+static StatementRound *
 find_statement(const EState *estate)
 {
 	dlist_iter at;
 
-	dlist_foreach(at, &statements) if (dlist_container(StatementChecks, link, at.cur)->estate ==
-									   estate) return dlist_container(StatementChecks, link, at.cur);
+	dlist_foreach(at, &statements) if (dlist_container(StatementRound, link, at.cur)->estate ==
+									   estate) return dlist_container(StatementRound, link, at.cur);
 	return NULL;
 }
 
-static StatementChecks *
+static StatementRound *
 statement_for(EState *estate)
 {
-	StatementChecks *statement = find_statement(estate);
+	StatementRound *statement = find_statement(estate);
 
 	if (statement != NULL)
 		return statement;
-	statement = MemoryContextAlloc(estate->es_query_cxt, sizeof(StatementChecks));
-	*statement = (StatementChecks){.estate = estate, .forget = {forget_statement, statement}};
+	statement = MemoryContextAlloc(estate->es_query_cxt, sizeof(StatementRound));
+	*statement = (StatementRound){.estate = estate, .forget = {forget_statement, statement}};
 	dlist_push_head(&statements, &statement->link);
 	MemoryContextRegisterResetCallback(estate->es_query_cxt, &statement->forget);
 	return statement;
 }
 
-static void
-leave_for_statement(const KlusterKeyValues *values, EState *estate)
-{
-	MemoryContext caller = MemoryContextSwitchTo(estate->es_query_cxt);
-	StatementChecks *statement = statement_for(estate);
-
-	statement->checks = lappend(statement->checks, kluster_make_key_check(values));
-	MemoryContextSwitchTo(caller);
-}
-
 void
 kluster_enter_round(EState *estate)
 {
-	StatementChecks *statement = statement_for(estate);
+	StatementRound *statement = statement_for(estate);
 
 	if (statement->round == 0)
 		statement->round = ++last_number;
@@ -154,7 +119,7 @@ kluster_end_round(EState *estate)
 void
 kluster_put_off(KlusterKeyCheck *check, const EState *estate)
 {
-	const StatementChecks *statement = find_statement(estate);
+	const StatementRound *statement = find_statement(estate);
 	Pending *entry = palloc0(sizeof(Pending));
 
 	entry->check = check;
@@ -168,45 +133,6 @@ bool
 kluster_may_have_put_off(void)
 {
 	return pending != NIL || !dlist_is_empty(&statements);
-}
-
-void
-kluster_check_statement(EState *estate)
-{
-	StatementChecks *statement = find_statement(estate);
-	List *checks;
-	ListCell *cell;
-
-	if (statement == NULL)
-		return;
-	checks = statement->checks;
-	statement->checks = NIL;
-	foreach(cell, checks)
-		((KlusterKeyCheck *) lfirst(cell))->run(lfirst(cell));
-}
-
-void
-kluster_check_values(const KlusterKeyValues *values, EState *estate)
-{
-	MemoryContext caller;
-	KlusterKeyCheck *check;
-
-	if (values->count == 0)
-		return;
-	if (!is_deferred(values->key) && estate != NULL)
-	{
-		leave_for_statement(values, estate);
-		return;
-	}
-	if (!is_deferred(values->key))
-	{
-		check = kluster_make_key_check(values);
-		check->run(check);
-		return;
-	}
-	caller = MemoryContextSwitchTo(TopTransactionContext);
-	kluster_put_off(kluster_make_key_check(values), NULL);
-	MemoryContextSwitchTo(caller);
 }
 
 void

@@ -1,9 +1,7 @@
 /*
  * deferred_key.h: keys that are DEFERRED, which means checked at the commit.
  *
- * MySQL checks every foreign key at once, and nearly every statement passes. Only when the shard refuses a
- * statement because of a deferred foreign key, it is executed again without checks (unchecked.h). The values that
- * it has written or deleted are kept, and checked before the commit (key_check.h).
+ * reference_check.h keeps the values of deferred foreign keys.
  *
  * MySQL does not check deferrable primary keys and unique constraints. The written values are always checked after the
  * statement (conflict_check.h). If there are duplicates and the key is deferred, they are checked again before the commit.
@@ -18,13 +16,6 @@
 
 #include "constraints/key_check.h"
 #include "constraints/written_keys.h"
-
-/*
- * Can rows that violate it now satisfy it when it is checked? Also if it is not deferred but refers to the same
- * table, or if several parts of the statement change rows: PostgreSQL checks it at the end of the statement, MySQL
- * after each row. `estate` may be NULL.
- */
-extern bool kluster_can_hold_later(const KlusterForeignKey *key, const EState *estate);
 
 /* Is a deferrable constraint deferred now? `initially`: unless SET CONSTRAINTS has said otherwise. */
 extern bool kluster_is_deferred_now(Oid constraint, bool initially);
@@ -48,13 +39,7 @@ extern void kluster_refuse_with_pending(Oid relid, const char *command);
 /* The same for the table of ALTER TABLE or CREATE INDEX, and for that to which a dropped foreign key refers. */
 extern void kluster_refuse_ddl_with_pending(const Node *statement);
 
-/* Checks the values at the commit or at the end of the statement, depending on the foreign key; at once without `estate`. */
-extern void kluster_check_values(const KlusterKeyValues *values, EState *estate);
-
-/* Runs the checks for the end of the statement, after all its changes. */
-extern void kluster_check_statement(EState *estate);
-
-/* The same for the values of a deferrable key after a statement. */
+/* Checks the values of a deferrable key after a statement. */
 extern void kluster_check_written_key(const KlusterWrittenKey *written);
 
 /* Checks the constraints of a table now, because it is changed next. InvalidOid: all, because the rows are committed next. */

@@ -10,22 +10,10 @@
 
 #include "table/foreign_key.h"
 
-/*
- * The foreign key that MySQL's message means; NULL if it is none of this database. `relid`: the table that the
- * statement changes.
- */
-extern KlusterForeignKey *kluster_violated_key(Oid relid, const char *message);
-
-/*
- * Raises PostgreSQL's error if MySQL's message is about a foreign key of this database.
- *
- * `relid`: the table that the statement changes. `row`: the only row that the statement stores there; NULL if
- * there are several or the row is unknown. `deletes`: the statement is a DELETE.
- */
-extern void
-kluster_raise_foreign_key_violation(Oid relid, TupleTableSlot *row, const char *message, bool deletes);
-
 /* May an error show the user values of these columns? */
 extern bool kluster_may_show_columns(Oid relid, const AttrNumber *columns, int count);
+
+/* For a shard that has refused to add a key to this table: raises PostgreSQL's error if the message means a key of this database. */
+extern void kluster_raise_foreign_key_violation(Oid relid, const char *message);
 
 #endif

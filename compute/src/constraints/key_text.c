@@ -10,15 +10,6 @@
 #include "table/options.h"
 #include "constraints/key_text.h"
 
-bool
-kluster_has_null(TupleTableSlot *row, const AttrNumber *columns, int count)
-{
-	for (int i = 0; i < count; i++)
-		if (slot_attisnull(row, columns[i]))
-			return true;
-	return false;
-}
-
 KlusterKeySide
 kluster_key_side(Oid relid, const AttrNumber *columns, int count)
 {

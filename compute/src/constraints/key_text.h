@@ -18,9 +18,6 @@ typedef struct KlusterKeySide
 	char *columns; /* "`a`,`b`" */
 } KlusterKeySide;
 
-/* Has the row a NULL in one of the columns? */
-extern bool kluster_has_null(TupleTableSlot *row, const AttrNumber *columns, int count);
-
 extern KlusterKeySide kluster_key_side(Oid relid, const AttrNumber *columns, int count);
 
 /*

@@ -1,5 +1,5 @@
 /*
- * reference.c: a compute key as it is seen from a changed table, and the queries for it.
+ * reference.c: a foreign key as it is seen from a changed table, and the queries for it.
  */
 #include "postgres.h"
 

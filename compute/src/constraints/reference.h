@@ -1,5 +1,5 @@
 /*
- * reference.h: a compute key (compute_key.h) as it is seen from a changed table, and the queries for it.
+ * reference.h: a foreign key as it is seen from a changed table, and the queries for it.
  *
  * The queries are ordinary statements of PostgreSQL, so they find partitions and mirrored tables, and actions fire triggers.
  * As in PostgreSQL they run as the owner of their table, without row level security.

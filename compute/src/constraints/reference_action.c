@@ -1,5 +1,5 @@
 /*
- * reference_action.c: what a compute key does when a referenced row is deleted or gets another key.
+ * reference_action.c: what a foreign key does when a referenced row is deleted or gets another key.
  */
 #include "postgres.h"
 

@@ -1,5 +1,5 @@
 /*
- * reference_action.h: what a compute key does when a referenced row is deleted or gets another key.
+ * reference_action.h: what a foreign key does when a referenced row is deleted or gets another key.
  */
 #ifndef KLUSTER_REFERENCE_ACTION_H
 #define KLUSTER_REFERENCE_ACTION_H

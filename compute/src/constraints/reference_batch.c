@@ -1,5 +1,5 @@
 /*
- * reference_batch.c: locks the referenced rows for many values of a compute key in one request.
+ * reference_batch.c: locks the referenced rows for many values of a foreign key in one request.
  */
 #include "postgres.h"
 

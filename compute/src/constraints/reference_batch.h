@@ -1,5 +1,5 @@
 /*
- * reference_batch.h: locks the referenced rows for many values of a compute key in one request.
+ * reference_batch.h: locks the referenced rows for many values of a foreign key in one request.
  */
 #ifndef KLUSTER_REFERENCE_BATCH_H
 #define KLUSTER_REFERENCE_BATCH_H

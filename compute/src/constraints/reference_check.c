@@ -1,5 +1,5 @@
 /*
- * reference_check.c: checks values of a compute key.
+ * reference_check.c: checks values of a foreign key.
  */
 #include "postgres.h"
 
@@ -70,19 +70,6 @@ kluster_can_violate(const KlusterReference *reference, const KlusterKeyRow *row)
 						  nulls < reference->key->count);
 }
 
-/* Then a transaction that releases the referenced row shows its referencing rows at the same moment. */
-static bool
-is_within_shard(const KlusterForeignKeyEntry *key)
-{
-	return kluster_is_managed(key->relid) && kluster_is_managed(key->referenced) &&
-		   kluster_table(key->relid)->shard != KLUSTER_ALL_SHARDS &&
-		   kluster_table(key->relid)->shard == kluster_table(key->referenced)->shard;
-}
-
-/*
- * With LIMIT, the shard is read without locks at first (row_lock.c). So the query waits for no row that it does not return, but
- * misses those whose transaction is only prepared there.
- */
 static bool
 finds(KlusterReference *reference, KlusterReferenceQuery query, const KlusterKeyRow *row)
 {
@@ -100,7 +87,7 @@ finds(KlusterReference *reference, KlusterReferenceQuery query, const KlusterKey
 			kluster_append_referenced(&sql, reference);
 		else
 			kluster_append_referencing(&sql, reference, row->nulls);
-		if (query != KLUSTER_FIND_REFERENCED && is_within_shard(key))
+		if (query != KLUSTER_FIND_REFERENCED)
 			appendStringInfoString(&sql, " LIMIT 1");
 		appendStringInfoString(&sql, " FOR KEY SHARE");
 		reference->texts[query] = sql.data;

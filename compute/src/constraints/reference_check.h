@@ -1,5 +1,5 @@
 /*
- * reference_check.h: checks values of a compute key, after referencing rows got them or a referenced row lost them.
+ * reference_check.h: checks values of a foreign key, after referencing rows got them or a referenced row lost them.
  *
  * A value violates the key if no referenced row has it, but a referencing row has. Both searches lock what they find, and
  * wait for rows that other transactions have changed. Assume that one transaction inserts a referencing row while another one

@@ -1,5 +1,5 @@
 /*
- * reference_log.c: collects the changes of a statement that concern compute keys, and enforces these keys at its end.
+ * reference_log.c: collects the changes of a statement that concern foreign keys, and enforces these keys at its end.
  */
 #include "postgres.h"
 
@@ -22,8 +22,7 @@
 #include "constraints/deferred_key.h"
 #include "constraints/reference_turn.h"
 #include "read/own_changes.h"
-#include "table/compute_key.h"
-#include "table/watched_action.h"
+#include "table/table_keys.h"
 #include "base/settings.h"
 #include "constraints/reference.h"
 #include "constraints/reference_action.h"
@@ -95,13 +94,14 @@ statement_for(EState *estate)
 }
 
 static KlusterKeyLog *
-make_log(const KlusterForeignKeyEntry *key, bool at_referenced, Relation relation)
+make_log(Oid constraint, bool at_referenced, Relation relation)
 {
+	const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(constraint);
 	KlusterKeyLog *log = palloc0(sizeof(KlusterKeyLog));
 	TupleDesc fields = CreateTemplateTupleDesc(1 + 2 * key->count);
 
-	log->constraint = key->constraint;
-	log->reference = kluster_reference(key->constraint, at_referenced);
+	log->constraint = constraint;
+	log->reference = kluster_reference(constraint, at_referenced);
 	memcpy(log->columns, at_referenced ? key->referenced_columns : key->columns, sizeof(log->columns));
 	log->table = CreateTupleDescCopy(RelationGetDescr(relation));
 	log->meets_triggers = relation->trigdesc != NULL && (relation->trigdesc->trig_update_after_row ||
@@ -116,7 +116,7 @@ make_log(const KlusterForeignKeyEntry *key, bool at_referenced, Relation relatio
 }
 
 static KlusterKeyLog *
-log_for(EState *estate, const KlusterForeignKeyEntry *key, bool at_referenced, Relation relation)
+log_for(EState *estate, Oid constraint, bool at_referenced, Relation relation)
 {
 	KlusterKeyLogs *statement = statement_for(estate);
 	MemoryContext caller;
@@ -126,39 +126,28 @@ log_for(EState *estate, const KlusterForeignKeyEntry *key, bool at_referenced, R
 	{
 		KlusterKeyLog *log = lfirst(cell);
 
-		if (log->constraint == key->constraint && log->reference->at_referenced == at_referenced)
+		if (log->constraint == constraint && log->reference->at_referenced == at_referenced)
 			return log;
 	}
 	caller = MemoryContextSwitchTo(statement->estate->es_query_cxt);
-	statement->logs = lappend(statement->logs, make_log(key, at_referenced, relation));
+	statement->logs = lappend(statement->logs, make_log(constraint, at_referenced, relation));
 	((KlusterKeyLog *) llast(statement->logs))->statement = statement;
 	MemoryContextSwitchTo(caller);
 	return llast(statement->logs);
 }
 
-/*
- * As in PostgreSQL, for programs that copy rows in any order. A shard still enforces its keys unless kluster.foreign_key_checks is off, and its
- * actions would leave index columns behind.
- */
-static bool
-is_enforced(const KlusterForeignKeyEntry *key)
-{
-	return kluster_foreign_key_checks && (SessionReplicationRole != SESSION_REPLICATION_ROLE_REPLICA ||
-										  !kluster_is_compute_key(key->constraint));
-}
-
 static List *
-begin_logs(EState *estate, Relation relation, const List *keys_to, const List *keys_from)
+begin_logs(EState *estate, Relation relation)
 {
 	List *logs = NIL;
 	const ListCell *cell;
 
-	foreach(cell, keys_to)
-		if (is_enforced(lfirst(cell)))
-			logs = lappend(logs, log_for(estate, lfirst(cell), true, relation));
-	foreach(cell, keys_from)
-		if (is_enforced(lfirst(cell)))
-			logs = lappend(logs, log_for(estate, lfirst(cell), false, relation));
+	if (!kluster_foreign_key_checks || SessionReplicationRole == SESSION_REPLICATION_ROLE_REPLICA)
+		return NIL;
+	foreach(cell, kluster_keys_to(RelationGetRelid(relation)))
+		logs = lappend(logs, log_for(estate, lfirst_oid(cell), true, relation));
+	foreach(cell, kluster_keys_from(RelationGetRelid(relation)))
+		logs = lappend(logs, log_for(estate, lfirst_oid(cell), false, relation));
 	return logs;
 }
 
@@ -171,18 +160,7 @@ kluster_begin_references(EState *estate, Relation relation)
 	/* That statement fires the AFTER triggers of its actions, with its own copy of them. */
 	if (cause != NULL)
 		kluster_take_after_triggers(cause->estate, ExecGetTriggerResultRel(cause->estate, relid, NULL));
-	return begin_logs(estate, relation, kluster_compute_keys_to(relid), kluster_compute_keys_from(relid));
-}
-
-List *
-kluster_begin_watched_references(EState *estate, Relation relation, CmdType command, bool is_observed)
-{
-	Oid relid = RelationGetRelid(relation);
-
-	if (!kluster_is_watched(relid, command, is_observed))
-		return NIL;
-	return begin_logs(estate, relation, kluster_all_keys_to(relid),
-					  command == CMD_DELETE ? NIL : kluster_all_keys_from(relid));
+	return begin_logs(estate, relation);
 }
 
 bool
@@ -230,26 +208,6 @@ are_same(const KlusterKeyLog *log, const KlusterKeyRow *one, const KlusterKeyRow
 			return false;
 	}
 	return true;
-}
-
-bool
-kluster_takes_over_checks(const List *logs, HeapTuple before, TupleTableSlot *after)
-{
-	const ListCell *cell;
-
-	foreach(cell, logs)
-	{
-		const KlusterKeyLog *log = lfirst(cell);
-		KlusterKeyRow old = values_before(log, before);
-		KlusterKeyRow new = values_after(log, after);
-
-		if ((log->reference->at_referenced || kluster_in_watched_action) && !are_same(log, &old, &new))
-		{
-			log->statement->has_unchecked = true;
-			return true;
-		}
-	}
-	return false;
 }
 
 static void

@@ -1,5 +1,5 @@
 /*
- * reference_log.h: collects the changes of a statement that concern compute keys (compute_key.h), and enforces these keys at
+ * reference_log.h: collects the changes of a statement that concern foreign keys, and enforces these keys at
  * its end.
  *
  * The changes of actions, such as ON DELETE CASCADE, go to the same logs, so a cascade of any depth is a loop and no recursion.
@@ -12,18 +12,8 @@
 
 #include "nodes/execnodes.h"
 
-/* The logs for a table that the statement changes; NIL if it has no compute key. */
+/* The logs for a table that the statement changes; NIL if it has no foreign key. */
 extern List *kluster_begin_references(EState *estate, Relation relation);
-
-/* The logs of all its foreign keys, if such a change can cause a watched action (watched_action.h); otherwise NIL. */
-extern List *
-kluster_begin_watched_references(EState *estate, Relation relation, CmdType command, bool is_observed);
-
-/*
- * Must this change be sent without MySQL's checks? It then belongs into these `logs` of kluster_begin_watched_references(),
- * and not into the others. `after`: NULL for a deleted row.
- */
-extern bool kluster_takes_over_checks(const List *logs, HeapTuple before, TupleTableSlot *after);
 
 /* Is one of the logs for a key that refers to the table? */
 extern bool kluster_is_referenced(const List *logs);

@@ -52,7 +52,6 @@ typedef struct KlusterKeyLogs
 	EState *estate;
 	uint64 number; /* is not the last one once a function or trigger has begun a statement with logs */
 	List *logs;
-	bool has_unchecked; /* one of the changes was sent without MySQL's checks */
 	MemoryContextCallback forget;
 
 	List *queue;			/* the log of each change that has a turn, in the order of these changes */

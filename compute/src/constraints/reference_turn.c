@@ -13,7 +13,6 @@
 #include "constraints/deferred_key.h"
 #include "constraints/reference_step.h"
 #include "constraints/reference_turn.h"
-#include "table/watched_action.h"
 
 static void take_turn(void *argument);
 
@@ -70,25 +69,13 @@ kluster_append_change(KlusterKeyLog *log, const KlusterKeyChange *change)
 static void
 pass_changes(KlusterKeyLogs *statement, int count)
 {
-	bool was_watched = kluster_in_watched_action;
 
 	KLUSTER_ASSERT(statement->passed + count <= list_length(statement->queue));
 	for (int i = 0; i < count; i++)
 		((KlusterKeyLog *) list_nth(statement->queue, statement->passed + i))->due++;
 	statement->acting_in = GetCurrentSubTransactionId();
-	PG_TRY();
-	{
-		for (int i = 0; i < count; i++)
-		{
-			kluster_in_watched_action = was_watched || statement->has_unchecked;
-			kluster_pass_change(list_nth(statement->queue, statement->passed++));
-		}
-	}
-	PG_FINALLY();
-	{
-		kluster_in_watched_action = was_watched;
-	}
-	PG_END_TRY();
+	for (int i = 0; i < count; i++)
+		kluster_pass_change(list_nth(statement->queue, statement->passed++));
 }
 
 static void
@@ -133,8 +120,6 @@ take_turn(void *argument)
 	statement->has_mark = true;
 	kluster_enter_round(statement->estate);
 	enforce(statement, count);
-	if (statement->queue == NIL)
-		kluster_check_statement(statement->estate);
 }
 
 static bool

@@ -408,22 +408,13 @@ raise_failed_check(Relation relation, const char *message)
 }
 
 void
-kluster_raise_delete_violation(Oid relid, TupleTableSlot *row, unsigned int code, const char *message)
-{
-	if (code == ER_ROW_IS_REFERENCED_2)
-		kluster_raise_foreign_key_violation(relid, row, message, true);
-	else
-		kluster_raise_violation(relid, row, code, message);
-}
-
-void
 kluster_raise_violation(Oid relid, TupleTableSlot *row, unsigned int code, const char *message)
 {
 	Relation relation;
 	AttrNumber column;
 
-	if (code == ER_NO_REFERENCED_ROW_2 || code == ER_ROW_IS_REFERENCED_2)
-		kluster_raise_foreign_key_violation(relid, row, message, false);
+	if (code == ER_NO_REFERENCED_ROW_2)
+		kluster_raise_foreign_key_violation(relid, message);
 	if (code == ER_DATA_OUT_OF_RANGE && strstr(message, "18446744073709551615 + ") != NULL)
 		ereport(
 			ERROR,

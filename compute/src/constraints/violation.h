@@ -21,10 +21,6 @@
 extern void
 kluster_raise_violation(Oid relation, TupleTableSlot *row, unsigned int code, const char *message);
 
-/* The same for a DELETE. */
-extern void
-kluster_raise_delete_violation(Oid relation, TupleTableSlot *row, unsigned int code, const char *message);
-
 /* The same if a shard has refused a definition because of the existing rows. `sqlstate`: of the shard's error. */
 extern void kluster_raise_unfit_rows(Oid relid, int sqlstate, const char *message);
 

@@ -356,14 +356,14 @@ kluster_commit_cursor_level(void)
 }
 
 void
-kluster_finish_cursors(Oid relid, CmdType operation)
+kluster_finish_cursors(Oid relid)
 {
 	List *changed;
 	Cursor *cursor;
 
 	if (dlist_is_empty(&cursors))
 		return;
-	changed = kluster_changed_with(relid, operation);
+	changed = list_make1_oid(relid);
 	while ((cursor = next_to_finish(changed)) != NULL)
 	{
 		/* The memory of the cursor can end with its query. */

@@ -12,7 +12,7 @@
 #include "read/calls.h"
 
 /* Call it before rows of a table are changed. Reads open cursors to their end if they could see the change. */
-extern void kluster_finish_cursors(Oid relid, CmdType operation);
+extern void kluster_finish_cursors(Oid relid);
 
 /* Does the query that the executor starts belong to a cursor? */
 extern bool kluster_opens_cursor(void);

@@ -12,7 +12,6 @@
 #include "base/settings.h"
 #include "read/own_changes.h"
 #include "remote/connections/level.h"
-#include "table/watched_action.h"
 
 /* Empty if `first` is above `last`. */
 typedef struct Span
@@ -90,11 +89,10 @@ add(Place place, Span span)
 }
 
 void
-kluster_note_change(Oid relid, CmdType operation, CommandId command)
+kluster_note_change(Oid relid, CommandId command)
 {
 	Span span = {command, command};
 	int level = kluster_writing_level();
-	const ListCell *cell;
 
 	KLUSTER_ASSERT(command <= GetCurrentCommandId(false));
 	if (entries == NULL)
@@ -102,8 +100,6 @@ kluster_note_change(Oid relid, CmdType operation, CommandId command)
 	noted++;
 	earliest = Min(earliest, command);
 	add((Place){relid, level}, span);
-	foreach(cell, kluster_acted_on(relid, operation))
-		add((Place){lfirst_oid(cell), level}, span);
 }
 
 uint64

@@ -14,8 +14,8 @@
 #include "nodes/nodes.h"
 #include "nodes/pg_list.h"
 
-/* Records a change that was sent, for its table and for those that the shard's foreign keys change with it. */
-extern void kluster_note_change(Oid relid, CmdType operation, CommandId command);
+/* Records a change that was sent. */
+extern void kluster_note_change(Oid relid, CommandId command);
 
 /* Was the table changed by this command or a later one? */
 extern bool kluster_is_changed_since(Oid relid, CommandId command);

@@ -19,7 +19,7 @@
 #include "read/locking/locker.h"
 #include "read/row_identity.h"
 #include "table/keys/overflow.h"
-#include "table/watched_action.h"
+#include "table/table_keys.h"
 
 static const char *const row_number_name = "kluster_row_number";
 static const char *const whole_row_name = "wholerow";
@@ -74,28 +74,6 @@ kluster_runs_code_first(PlannerInfo *root)
 	return has_trigger || kluster_calls_volatile(root);
 }
 
-bool
-kluster_observes_actions(PlannerInfo *root, Relation relation)
-{
-	const TriggerDesc *triggers = relation->trigdesc;
-	CmdType command = root->parse->commandType;
-	int parts;
-	ListCell *cell;
-
-	if (kluster_acted_on(RelationGetRelid(relation), command) == NIL)
-		return false;
-	if (kluster_calls_volatile(root) ||
-		(triggers != NULL &&
-		 (command == CMD_DELETE ? triggers->trig_delete_before_row : triggers->trig_update_before_row)))
-		return true;
-	while (root->parent_root != NULL)
-		root = root->parent_root;
-	parts = root->parse->commandType != CMD_SELECT;
-	foreach(cell, root->parse->cteList)
-		parts += castNode(Query, lfirst_node(CommonTableExpr, cell)->ctequery)->commandType != CMD_SELECT;
-	return parts > 1;
-}
-
 void
 kluster_add_row_identity(PlannerInfo *root, Index table, RangeTblEntry *entry, Relation relation)
 {
@@ -106,7 +84,6 @@ kluster_add_row_identity(PlannerInfo *root, Index table, RangeTblEntry *entry, R
 	/* PostgreSQL refuses it for foreign partitions, but only after this call. */
 	if (root->parse->commandType == CMD_MERGE)
 		return;
-	kluster_depend_on_actions(root, id, root->parse->commandType);
 	while ((key = bms_next_member(keys, key)) >= 0)
 	{
 		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(relation), key - 1);
@@ -122,8 +99,7 @@ kluster_add_row_identity(PlannerInfo *root, Index table, RangeTblEntry *entry, R
 	if ((bms_is_empty(keys) && kluster_table(id)->row_column == NULL) ||
 		(root->parse->commandType == CMD_DELETE &&
 		 (root->parse->returningList != NIL || kluster_has_transition_tables(root) ||
-		  kluster_needs_deleted_rows(id, kluster_observes_actions(root, relation)) ||
-		  kluster_runs_code_first(root))))
+		  kluster_keys_to(id) != NIL || kluster_runs_code_first(root))))
 		add_row_identity_var(root, makeVar(table, InvalidAttrNumber, RECORDOID, -1, InvalidOid, 0), table,
 							 whole_row_name);
 }

@@ -66,7 +66,4 @@ extern bool kluster_has_transition_tables(PlannerInfo *root);
 /* Can a trigger or a function change rows before the UPDATE or DELETE has changed all its own? */
 extern bool kluster_runs_code_first(PlannerInfo *root);
 
-/* Could the statement see what the table's foreign keys do before its end, where PostgreSQL runs their actions? */
-extern bool kluster_observes_actions(PlannerInfo *root, Relation relation);
-
 #endif

@@ -39,7 +39,6 @@
 #include "read/snapshot_scan.h"
 #include "read/system_column.h"
 #include "table/mirrors.h"
-#include "table/watched_action.h"
 
 static dlist_head open_scans = DLIST_STATIC_INIT(open_scans);
 
@@ -473,12 +472,6 @@ kluster_complete_scans(const List *changed)
 	}
 }
 
-List *
-kluster_changed_with(Oid relid, CmdType operation)
-{
-	return lappend_oid(list_copy(kluster_acted_on(relid, operation)), relid);
-}
-
 static bool
 reads_any(const KlusterScan *scan, const List *relids)
 {
@@ -519,26 +512,25 @@ note_recursions(const EState *estate)
 }
 
 bool
-kluster_start_scans(EState *estate, Oid relid, CmdType operation)
+kluster_start_scans(EState *estate, Oid relid)
 {
 	bool repeat = false;
 	bool has_portions = false;
 	dlist_iter at;
 
-	kluster_finish_cursors(relid, operation);
+	kluster_finish_cursors(relid);
 	note_recursions(estate);
 	dlist_foreach(at, &open_scans)
 	{
 		KlusterScan *scan = dlist_container(KlusterScan, link, at.cur);
 
 		repeat = repeat || (scan->repeats && scan->node->ss.ps.state == estate);
-		if (can_start(scan) &&
-			(!scan->awaits_reader || must_precede(scan, kluster_changed_with(relid, operation))))
+		if (can_start(scan) && (!scan->awaits_reader || must_precede(scan, list_make1_oid(relid))))
 			start_early(scan);
 		has_portions = has_portions || scan->portions != NULL;
 	}
 	if (has_portions)
-		kluster_complete_scans(kluster_changed_with(relid, operation));
+		kluster_complete_scans(list_make1_oid(relid));
 	return repeat;
 }
 

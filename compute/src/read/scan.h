@@ -77,7 +77,7 @@ extern void kluster_explain_indexes(const List *indexes, ExplainState *explain);
  * statement run again or depend on values of other rows: then its changes must be deferred to its end
  * (deferral.h).
  */
-extern bool kluster_start_scans(EState *estate, Oid relid, CmdType operation);
+extern bool kluster_start_scans(EState *estate, Oid relid);
 
 /*
  * For a statement whose subqueries can change rows: a scan that needs the value of a subquery starts only when it is read.
@@ -99,9 +99,6 @@ extern void kluster_open_cursor(EState *estate, bool is_reader_known);
 
 /* Does the statement lock rows while it reads them? */
 extern bool kluster_locks_rows(EState *estate);
-
-/* The table, and those that the foreign keys of its shard change with it. */
-extern List *kluster_changed_with(Oid relid, CmdType operation);
 
 /* Does it read one of these tables again during its execution? */
 extern bool kluster_repeats_scans(EState *estate, const List *relids);

@@ -1,5 +1,5 @@
 /*
- * compute_key.c: foreign keys that compute nodes enforce, in the catalogs.
+ * compute_key.c: foreign keys that no shard has, in the catalogs.
  */
 #include "postgres.h"
 
@@ -15,28 +15,10 @@
 #include "utils/fmgroids.h"
 #include "utils/inval.h"
 
+#include "index/index_sources.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "table/table_shape.h"
-
-#define REMEMBERED_TABLES 512
-
-/*
- * Tables without any compute key, each at the place of its OID. Every statement that changes rows asks for these keys, and
- * most tables have none.
- */
-static Oid without_keys[REMEMBERED_TABLES];
-static uint64 invalidations = 0;
-
-static void
-forget_table(Datum argument, Oid relid)
-{
-	invalidations++;
-	if (OidIsValid(relid))
-		without_keys[relid % REMEMBERED_TABLES] = InvalidOid;
-	else
-		memset(without_keys, 0, sizeof(without_keys));
-}
 
 bool
 kluster_is_compute_key(Oid constraint)
@@ -84,21 +66,12 @@ kluster_mark_compute_key(Oid constraint)
 static List *
 entries_of(Oid relid)
 {
-	static bool is_registered = false;
-	uint64 before = invalidations;
 	List *entries = NIL;
 	ListCell *cell;
 
-	if (!is_registered)
-		CacheRegisterRelcacheCallback(forget_table, (Datum) 0);
-	is_registered = true;
-	if (without_keys[relid % REMEMBERED_TABLES] == relid)
-		return NIL;
 	foreach(cell, kluster_foreign_keys_of(relid, 0))
 		if (kluster_is_compute_key(lfirst_oid(cell)))
 			entries = lappend(entries, kluster_read_foreign_key_entry(lfirst_oid(cell)));
-	if (entries == NIL && invalidations == before)
-		without_keys[relid % REMEMBERED_TABLES] = relid;
 	return entries;
 }
 
@@ -135,19 +108,43 @@ kluster_compute_keys_to(Oid relid)
 	return keys;
 }
 
-bool
-kluster_has_compute_key_on(Oid relid, const Bitmapset *columns)
+static Bitmapset *
+set_of(const AttrNumber *columns, int count)
+{
+	Bitmapset *set = NULL;
+
+	for (int i = 0; i < count; i++)
+		set = bms_add_member(set, columns[i]);
+	return set;
+}
+
+/* Adds the keys of shards whose actions can set one of the columns, or delete rows. */
+static List *
+add_causes(List *keys, Oid relid, const Bitmapset *columns, bool deletes)
 {
 	ListCell *cell;
 
-	foreach(cell, entries_of(relid))
+	foreach(cell, kluster_own_foreign_keys(relid))
 	{
-		const KlusterForeignKeyEntry *entry = lfirst(cell);
+		const KlusterForeignKey *key = lfirst(cell);
+		bool sets = kluster_sets_columns(key) && bms_overlap(columns, set_of(key->columns, key->count)) &&
+					!kluster_has_index_source(relid, key->columns, key->count);
 
-		for (int i = 0; i < entry->count; i++)
-			if ((entry->relid == relid && bms_is_member(entry->columns[i], columns)) ||
-				(entry->referenced == relid && bms_is_member(entry->referenced_columns[i], columns)))
-				return true;
+		if ((sets || (deletes && key->on_delete == FKCONSTR_ACTION_CASCADE)) &&
+			!list_member_oid(keys, key->constraint) && !kluster_is_compute_key(key->constraint))
+			keys = add_causes(lappend_oid(keys, key->constraint), key->referenced,
+							  set_of(key->referenced_columns, key->count), true);
 	}
-	return false;
+	return keys;
+}
+
+List *
+kluster_acting_on(Oid relid, const Bitmapset *columns)
+{
+	List *tables = NIL;
+	ListCell *cell;
+
+	foreach(cell, add_causes(NIL, relid, columns, false))
+		tables = list_append_unique_oid(tables, kluster_foreign_key(lfirst_oid(cell))->referenced);
+	return list_delete_oid(tables, relid);
 }

@@ -1,8 +1,8 @@
 /*
- * compute_key.h: foreign keys that compute nodes enforce, because no shard can. They are called compute keys here.
+ * compute_key.h: foreign keys that no shard has, so that they hold only for compute nodes. They are called compute keys here.
  *
  * A shard knows neither the rows of other shards, nor partitioned tables, nor PostgreSQL's rules for the columns that an
- * action changes. ddl_foreign_key_place.h decides who enforces a key, and constraints/reference_log.h enforces it.
+ * action changes. ddl_foreign_key_place.h decides whether the shard gets a key. Compute nodes enforce all keys alike (table_keys.h).
  *
  * The decision is stored: the entry of a compute key depends on the foreign server in pg_depend. It cannot be derived
  * again, because a later move may bring both tables to the same shard, where MySQL still has no such key.
@@ -33,7 +33,10 @@ extern List *kluster_compute_keys_from(Oid relid);
 /* The compute keys that refer to the rows of this table. For a partitioned referencing table there is only one. */
 extern List *kluster_compute_keys_to(Oid relid);
 
-/* Does one of these keys have any of the attribute numbers, at the end that belongs to this table? */
-extern bool kluster_has_compute_key_on(Oid relid, const Bitmapset *columns);
+/*
+ * The other tables whose changes by a compute node before version 1.9 can let the shard set one of these columns. Such writers do not lock
+ * this table, so whoever fills a new index column must keep them out too. Call it before the index has its columns.
+ */
+extern List *kluster_acting_on(Oid relid, const Bitmapset *columns);
 
 #endif

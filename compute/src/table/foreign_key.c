@@ -18,8 +18,8 @@
 
 #include "table/foreign_key.h"
 
-static bool
-is_foreign_key(Oid constraint)
+bool
+kluster_is_foreign_key(Oid constraint)
 {
 	HeapTuple tuple = SearchSysCache1(CONSTROID, ObjectIdGetDatum(constraint));
 	bool is =
@@ -101,7 +101,7 @@ kluster_foreign_keys_of(Oid relid, AttrNumber column)
 	{
 		Form_pg_depend form = (Form_pg_depend) GETSTRUCT(tuple);
 
-		if (form->classid == ConstraintRelationId && is_foreign_key(form->objid))
+		if (form->classid == ConstraintRelationId && kluster_is_foreign_key(form->objid))
 			found = list_append_unique_oid(found, form->objid);
 	}
 	systable_endscan(scan);

@@ -2,7 +2,7 @@
  * foreign_key.h: foreign keys between sharded tables in the catalogs.
  *
  * Here a foreign key is only an entry of pg_constraint, without PostgreSQL's triggers. So it is visible in psql's \d,
- * information_schema and object mappers, and works with DROP ... CASCADE. The shard with both tables enforces it if it can;
+ * information_schema and object mappers, and works with DROP ... CASCADE. A shard with both tables gets it too, for other programs;
  * for the other keys see compute_key.h. The name in MySQL is different and has no meaning: there a key is identified by its
  * columns and the referenced columns (shape_foreign_key.h).
  */
@@ -31,6 +31,8 @@ typedef struct KlusterForeignKey
 	bool deferrable;
 	bool deferred; /* unless SET CONSTRAINTS says otherwise */
 } KlusterForeignKey;
+
+extern bool kluster_is_foreign_key(Oid constraint);
 
 /* Raises an error if there is no such constraint. */
 extern KlusterForeignKey *kluster_foreign_key(Oid constraint);

@@ -13,13 +13,10 @@
 
 #include "base/settings.h"
 #include "read/locking/stamps.h"
-#include "table/foreign_key.h"
-#include "table/foreign_key_entry.h"
 #include "table/table_shape.h"
 #include "write/batch.h"
 #include "write/batch_text.h"
 #include "write/deferral.h"
-#include "write/unchecked.h"
 
 /* The copies of the rows also have the columns that are not written. */
 #define COPIED_BYTES (4 * KLUSTER_STATEMENT_BYTES)
@@ -29,9 +26,6 @@ typedef struct Constraints
 {
 	Bitmapset *primary; /* attribute numbers */
 	Bitmapset *unique;
-	Bitmapset *linked; /* at either end of a foreign key */
-	bool is_referenced;
-	bool refers_to_itself;
 } Constraints;
 
 struct KlusterBatch
@@ -49,7 +43,6 @@ struct KlusterBatch
 	Bitmapset *changed;
 	List *births;  /* an expression for each row (stamps.h) ... */
 	char *rebirth; /* ... which is this one if a key changes; NULL: none does */
-	bool unchecked;
 	Size text_bytes;
 	Size copied_bytes;
 };
@@ -197,14 +190,12 @@ kluster_collect_change(KlusterBatch *batch, const KlusterRowChange *change)
 	MemoryContext caller;
 
 	kluster_send_interfering(modify);
-	if (kluster_batch_waits(batch) &&
-		(batch->unchecked != change->unchecked || (batch->copies == NIL) != (change->after == NULL)))
+	if (kluster_batch_waits(batch) && (batch->copies == NIL) != (change->after == NULL))
 		kluster_send_waiting(modify->estate, modify);
 	if (batch->rows.conditions == NIL)
 		kluster_begin_waiting(modify);
 	caller = MemoryContextSwitchTo(batch->context);
 	batch->is_busy = true;
-	batch->unchecked = change->unchecked;
 	batch->rows.conditions = lappend(batch->rows.conditions, pstrdup(change->condition));
 	batch->text_bytes += strlen(change->condition);
 	if (change->after != NULL)
@@ -214,20 +205,6 @@ kluster_collect_change(KlusterBatch *batch, const KlusterRowChange *change)
 	if (list_length(batch->rows.conditions) >= batch->most_rows ||
 		batch->text_bytes >= KLUSTER_STATEMENT_BYTES || batch->copied_bytes >= COPIED_BYTES)
 		kluster_send_waiting(modify->estate, modify);
-}
-
-static void
-add_foreign_key(Constraints *constraints, const KlusterForeignKeyEntry *key, Oid relid)
-{
-	for (int i = 0; i < key->count; i++)
-	{
-		if (key->relid == relid)
-			constraints->linked = bms_add_member(constraints->linked, key->columns[i]);
-		if (key->referenced == relid)
-			constraints->linked = bms_add_member(constraints->linked, key->referenced_columns[i]);
-	}
-	constraints->is_referenced = constraints->is_referenced || key->referenced == relid;
-	constraints->refers_to_itself = constraints->refers_to_itself || key->referenced == key->relid;
 }
 
 static const Constraints *
@@ -252,9 +229,6 @@ constraints_of(KlusterBatch *batch)
 				bms_add_members(constraints->unique, kluster_index_definition(index)->sources);
 		index_close(index, AccessShareLock);
 	}
-	foreach(cell, kluster_foreign_keys_of(RelationGetRelid(relation), 0))
-		add_foreign_key(constraints, kluster_read_foreign_key_entry(lfirst_oid(cell)),
-						RelationGetRelid(relation));
 	MemoryContextSwitchTo(caller);
 	return constraints;
 }
@@ -293,7 +267,7 @@ change_of(const KlusterBatch *batch, const char *sql, int rows)
 		.relation = RelationGetRelid(batch->modify->relation),
 		.operation = batch->copies == NIL ? CMD_DELETE : CMD_UPDATE,
 		.estate = batch->modify->estate,
-		.sql = batch->unchecked ? kluster_unchecked_text(sql) : sql,
+		.sql = sql,
 		.names_key = true,
 		.rows = rows,
 	};
@@ -304,7 +278,7 @@ single_of(const KlusterBatch *batch, int number)
 {
 	KlusterSingle *single = palloc(sizeof(KlusterSingle));
 
-	single->sql = change_of(batch, kluster_single_text(&batch->rows, number), 1).sql;
+	single->sql = kluster_single_text(&batch->rows, number);
 	single->row = batch->copies == NIL ? NULL : list_nth(batch->copies, number);
 	return single;
 }
@@ -329,16 +303,12 @@ send_single(KlusterBatch *batch, int number)
 static void
 send_together(KlusterBatch *batch, const Constraints *constraints)
 {
-	bool deletes = batch->copies == NIL;
-	bool is_ordered =
-		deletes ? constraints->refers_to_itself : bms_overlap(batch->changed, constraints->unique);
-	bool may_be_refused = is_ordered || (deletes ? constraints->is_referenced
-												 : bms_overlap(batch->changed, constraints->linked));
+	bool is_ordered = bms_overlap(batch->changed, constraints->unique);
 	KlusterChange change =
 		change_of(batch, kluster_batch_text(&batch->rows, is_ordered), list_length(batch->rows.conditions));
 
 	change.hint = KLUSTER_BATCH_HINT;
-	for (int i = 0; may_be_refused && i < change.rows; i++)
+	for (int i = 0; is_ordered && i < change.rows; i++)
 		change.singles = lappend(change.singles, single_of(batch, i));
 	if (batch->modify->defers)
 		kluster_defer(batch->modify->estate, &change);

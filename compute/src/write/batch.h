@@ -21,7 +21,6 @@ typedef struct KlusterRowChange
 	const char *condition;	  /* for its primary key or number, without WHERE (row_identity.h) */
 	TupleTableSlot *after;	  /* NULL for a DELETE */
 	const Bitmapset *changed; /* kluster_changed_columns() */
-	bool unchecked;			  /* the compute node enforces all its foreign keys */
 } KlusterRowChange;
 
 /* For a table that was not made by CREATE TABLE, each row is sent alone, and its condition can be any. */

@@ -1,7 +1,7 @@
 /*
  * change_text.h: the parts of an UPDATE or DELETE that this extension has written for a shard.
  *
- * They are needed only after a statement has failed (unchecked.h), so they are read from its text. Statements that wait
+ * They are rarely needed, so they are read from its text. Statements that wait
  * for the end of their query are kept only as text.
  */
 #ifndef KLUSTER_CHANGE_TEXT_H

@@ -13,7 +13,6 @@
 #include "utils/memutils.h"
 #include "utils/tuplestore.h"
 
-#include "constraints/inserted_keys.h"
 #include "write/deferral.h"
 
 /* The stored fields of a change. */
@@ -26,7 +25,6 @@ typedef enum Field
 	FIELD_ROWS,
 	FIELD_HINT,
 	FIELD_SQL,
-	FIELD_KEYS,
 	FIELD_SINGLES,
 	FIELDS
 } Field;
@@ -78,7 +76,6 @@ begin(EState *estate)
 	TupleDescInitEntry(fields, FIELD_ROWS + 1, "rows", INT4OID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_HINT + 1, "hint", CSTRINGOID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_SQL + 1, "sql", TEXTOID, -1, 0);
-	TupleDescInitEntry(fields, FIELD_KEYS + 1, "keys", BYTEAOID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_SINGLES + 1, "singles", BYTEAOID, -1, 0);
 	deferral->estate = estate;
 	deferral->slot = MakeSingleTupleTableSlot(fields, &TTSOpsMinimalTuple);
@@ -146,7 +143,6 @@ kluster_defer(EState *estate, const KlusterChange *change)
 {
 	Deferral *deferral = find(estate);
 	text *sql = cstring_to_text(change->sql);
-	bytea *keys = kluster_pack_keys(change->key_values);
 	bytea *singles = pack_singles(change->singles);
 	Datum values[FIELDS];
 	bool nulls[FIELDS] = {false};
@@ -168,11 +164,9 @@ kluster_defer(EState *estate, const KlusterChange *change)
 	values[FIELD_HINT] = CStringGetDatum(change->hint);
 	nulls[FIELD_HINT] = change->hint == NULL;
 	values[FIELD_SQL] = PointerGetDatum(sql);
-	values[FIELD_KEYS] = PointerGetDatum(keys);
 	values[FIELD_SINGLES] = PointerGetDatum(singles);
 	tuplestore_putvalues(deferral->changes, deferral->slot->tts_tupleDescriptor, values, nulls);
 	pfree(sql);
-	pfree(keys);
 	pfree(singles);
 }
 
@@ -199,7 +193,6 @@ send_kept(TupleTableSlot *slot, EState *estate)
 		.relation = DatumGetObjectId(slot->tts_values[FIELD_RELATION]),
 		.operation = (CmdType) DatumGetInt32(slot->tts_values[FIELD_OPERATION]),
 		.estate = estate,
-		.key_values = kluster_unpack_keys(DatumGetByteaPP(slot->tts_values[FIELD_KEYS])),
 		.singles = unpack_singles(DatumGetByteaPP(slot->tts_values[FIELD_SINGLES])),
 		.sql = sql,
 		.hint = slot->tts_isnull[FIELD_HINT] ? NULL : DatumGetCString(slot->tts_values[FIELD_HINT]),

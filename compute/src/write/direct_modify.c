@@ -22,6 +22,7 @@
 
 #include "read/locking/lock_plan.h"
 #include "table/keys/overflow.h"
+#include "table/table_keys.h"
 #include "write/changed_rows.h"
 #include "write/deferral.h"
 #include "write/direct_entry.h"
@@ -37,7 +38,6 @@
 #include "read/shippable.h"
 #include "table/foreign_key.h"
 #include "table/layer.h"
-#include "table/watched_action.h"
 #include "table/deferrable_key.h"
 #include "write/modify_state.h"
 #include "write/pending.h"
@@ -253,8 +253,7 @@ all_assignable(PlannerInfo *root, Relation relation, Index table, List *targets,
 	return assigned != NULL && !partition_depends_on(relation, table, assigned) &&
 		   kluster_has_fixed_entries(relation, columns, values) &&
 		   !kluster_has_deferrable_key_on(relation, columns) &&
-		   !kluster_needs_updated_rows(RelationGetRelid(relation), columns,
-									   kluster_observes_actions(root, relation));
+		   !kluster_has_foreign_key_on(RelationGetRelid(relation), columns);
 }
 
 static void
@@ -339,8 +338,7 @@ kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 	if (plan->operation == CMD_UPDATE)
 		ships = find_assignments(root, relation, table, &targets, &attributes);
 	else
-		ships =
-			!kluster_needs_deleted_rows(RelationGetRelid(relation), kluster_observes_actions(root, relation));
+		ships = kluster_keys_to(RelationGetRelid(relation)) == NIL;
 	if (ships)
 	{
 		remote = kluster_table(RelationGetRelid(relation));
@@ -486,7 +484,7 @@ execute(ForeignScanState *node, Direct *direct)
 	const List *locks = list_nth(((ForeignScan *) node->ss.ps.plan)->fdw_private, DIRECT_LOCKS);
 	const KlusterChange *change = &direct->searched->change;
 	List *outer = kluster_outer_modifies(change->estate, change->relation);
-	bool defers = kluster_must_defer(change->estate, change->relation, change->operation) && !direct->counts;
+	bool defers = kluster_must_defer(change->estate, change->relation) && !direct->counts;
 	uint64 affected;
 
 	/* By a trigger before the statement, or a function in one of its values. The shard would change these rows too. */

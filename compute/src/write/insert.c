@@ -258,10 +258,6 @@ kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *
 	modify->sent =
 		MakeSingleTupleTableSlot(CreateTupleDescCopy(RelationGetDescr(modify->relation)), &TTSOpsVirtual);
 	kluster_keep_modify(modify);
-	modify->key_values =
-		kluster_begin_keys(RelationGetRelid(modify->relation), modify->estate, modify->has_triggers);
-	if (modify->key_values != NIL)
-		modify->spans = palloc(sizeof(KlusterSpan) * RelationGetDescr(modify->relation)->natts);
 	start_text(modify, &modify->insert, modify->conflicts != NULL ? "INSERT IGNORE INTO " : "INSERT INTO ");
 	if (modify->searcher != NULL)
 		start_text(modify, &modify->claim, "INSERT INTO ");
@@ -328,17 +324,6 @@ kluster_copied_rows(ResultRelInfo *target)
 		(kluster_inserter(target)->collects || !kluster_may_batch(kluster_inserter(target)->estate)))
 		return 1;
 	return kluster_batch_rows(target);
-}
-
-static void
-append_column(KlusterModify *modify, const KlusterWrittenColumn *column, TupleTableSlot *slot)
-{
-	StringInfo out = &modify->statement;
-	int start = out->len;
-
-	kluster_append_written(out, column, slot);
-	if (modify->spans != NULL && column->attribute != 0)
-		modify->spans[column->attribute - 1] = (KlusterSpan){start, out->len};
 }
 
 /*
@@ -435,7 +420,7 @@ append_row(KlusterModify *modify, StringInfo start, TupleTableSlot *slot)
 	{
 		if (foreach_current_index(cell) > 0)
 			appendStringInfoChar(out, ',');
-		append_column(modify, lfirst(cell), slot);
+		kluster_append_written(out, lfirst(cell), slot);
 	}
 	if (modify->birth != NULL)
 		appendStringInfo(out, "%s%s,%u", modify->columns == NIL ? "" : ",", modify->birth,
@@ -443,7 +428,6 @@ append_row(KlusterModify *modify, StringInfo start, TupleTableSlot *slot)
 	appendStringInfoChar(out, ')');
 	add_search(modify, slot);
 	add_conditions(modify, slot);
-	kluster_add_keys(modify->key_values, slot, out->data, modify->spans);
 	kluster_add_written_keys(modify->written_keys, slot);
 	kluster_log_change(modify->references, NULL, slot);
 	modify->rows++;
@@ -481,7 +465,6 @@ kluster_send_rows(KlusterModify *modify)
 		.row = modify->rows == 1 ? modify->first : NULL,
 		.conflicts = modify->conflicts,
 		.rows = modify->rows,
-		.key_values = modify->key_values,
 	};
 
 	modify->is_sending = true;
@@ -502,7 +485,6 @@ kluster_send_rows(KlusterModify *modify)
 		modify->first = free_slot;
 	}
 	resetStringInfo(&modify->statement);
-	kluster_clear_keys(modify->key_values);
 	if (modify->conflicts != NULL)
 		forget_searches(modify->conflicts);
 	modify->rows = 0;
@@ -535,7 +517,6 @@ send_locking(KlusterModify *modify, bool is_attempt)
 		.row = modify->rows == 1 ? modify->first : NULL,
 		.locks_duplicate = !is_attempt,
 		.is_attempt = is_attempt,
-		.key_values = modify->key_values,
 	};
 	uint64 stored;
 
@@ -547,7 +528,6 @@ send_locking(KlusterModify *modify, bool is_attempt)
 	change.sql = modify->statement.data;
 	stored = kluster_change(&change);
 	resetStringInfo(&modify->statement);
-	kluster_clear_keys(modify->key_values);
 	forget_searches(modify->conflicts);
 	modify->rows = 0;
 	return stored;

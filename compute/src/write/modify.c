@@ -25,7 +25,6 @@
 #include "constraints/index_guard.h"
 #include "read/locking/stamps.h"
 #include "table/table_shape.h"
-#include "table/watched_action.h"
 #include "write/batch.h"
 #include "write/changed_rows.h"
 #include "write/deferral.h"
@@ -45,7 +44,6 @@
 #include "write/stored_row.h"
 #include "write/targets.h"
 #include "write/transition.h"
-#include "write/unchecked.h"
 
 static List *
 all_columns(Relation relation)
@@ -80,12 +78,11 @@ kluster_plan_modify(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 {
 	Relation relation = table_open(planner_rt_fetch(table, root)->relid, NoLock);
 	List *columns = NIL;
-	bool observes_actions = kluster_observes_actions(root, relation);
 
 	if (plan->operation == CMD_UPDATE)
 		columns = updated_columns(root, find_base_rel(root, table), relation);
 	table_close(relation, NoLock);
-	return list_make2(columns, makeBoolean(observes_actions));
+	return list_make1(columns);
 }
 
 static List *
@@ -139,19 +136,6 @@ written_columns(const ModifyTableState *state, Relation relation, const List *at
 	return kluster_updated_columns(relation, assigned, state->ps.state);
 }
 
-/* Most updates assign no column to which a foreign key could refer. */
-static bool
-may_change_keys(const KlusterModify *modify, const List *assigned)
-{
-	const Bitmapset *keys = RelationGetIndexAttrBitmap(modify->relation, INDEX_ATTR_BITMAP_KEY);
-	const ListCell *cell;
-
-	foreach(cell, assigned)
-		if (bms_is_member(lfirst_int(cell) - FirstLowInvalidHeapAttributeNumber, keys))
-			return true;
-	return modify->owner->operation == CMD_DELETE || kluster_in_watched_action;
-}
-
 void
 kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *private, int subplan, int flags)
 {
@@ -178,11 +162,6 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 		modify->collects = modify->batch != NULL;
 		kluster_keep_modify(modify);
 	}
-	/* A plan lacks the former row if it is older than a trigger that was committed just now. */
-	if (state->operation != CMD_INSERT && AttributeNumberIsValid(modify->identity->whole_row) &&
-		may_change_keys(modify, linitial(private)))
-		modify->watched = kluster_begin_watched_references(modify->estate, modify->relation, state->operation,
-														   boolVal(lsecond(private)));
 	if (state->operation != CMD_INSERT)
 		modify->early = kluster_take_early_triggers(target);
 	if (state->operation != CMD_INSERT && (!IsA(below, ForeignScan) || ((Scan *) below)->scanrelid == 0 ||
@@ -218,8 +197,7 @@ void
 kluster_before_change(KlusterModify *modify)
 {
 	if (!modify->scans_started)
-		modify->defers = kluster_must_defer(modify->estate, RelationGetRelid(modify->relation),
-											modify->upsert != NULL ? CMD_UPDATE : modify->owner->operation) &&
+		modify->defers = kluster_must_defer(modify->estate, RelationGetRelid(modify->relation)) &&
 						 modify->conflicts == NULL;
 	modify->scans_started = true;
 	kluster_check_pending(modify->estate);
@@ -257,19 +235,6 @@ identify_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_
 	return true;
 }
 
-/* Does the compute node enforce all foreign keys for this change? `after`: NULL for a DELETE. */
-static bool
-takes_over_checks(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot,
-				  TupleTableSlot *after)
-{
-	HeapTupleData before;
-
-	if (modify->watched == NIL)
-		return false;
-	before = kluster_former_row(modify, target, plan_slot);
-	return kluster_takes_over_checks(modify->watched, &before, after);
-}
-
 static char *
 change_text(const KlusterModify *modify, TupleTableSlot *row)
 {
@@ -290,7 +255,7 @@ change_text(const KlusterModify *modify, TupleTableSlot *row)
 
 /* For a table without batches; false if the row does not exist any more. */
 static bool
-send_change(KlusterModify *modify, TupleTableSlot *row, bool unchecked)
+send_change(KlusterModify *modify, TupleTableSlot *row)
 {
 	char *sql = change_text(modify, row);
 	KlusterChange change = {
@@ -298,7 +263,7 @@ send_change(KlusterModify *modify, TupleTableSlot *row, bool unchecked)
 		.relation = RelationGetRelid(modify->relation),
 		.operation = row == NULL ? CMD_DELETE : CMD_UPDATE,
 		.estate = modify->estate,
-		.sql = unchecked ? kluster_unchecked_text(sql) : sql,
+		.sql = sql,
 		.names_key = true,
 		.row = row,
 		.rows = 1,
@@ -314,10 +279,9 @@ send_change(KlusterModify *modify, TupleTableSlot *row, bool unchecked)
 }
 
 static void
-collect_change(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot, TupleTableSlot *after,
-			   bool unchecked)
+collect_change(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot, TupleTableSlot *after)
 {
-	KlusterRowChange change = {modify->statement.data + strlen(" WHERE "), after, NULL, unchecked};
+	KlusterRowChange change = {modify->statement.data + strlen(" WHERE "), after, NULL};
 	HeapTupleData before;
 
 	if (after != NULL)
@@ -333,8 +297,7 @@ collect_change(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pla
  * statement has already changed it.
  */
 static bool
-change_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot, TupleTableSlot *after,
-		   bool unchecked)
+change_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot, TupleTableSlot *after)
 {
 	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
 	bool is_changed = identify_row(modify, target, plan_slot);
@@ -344,9 +307,9 @@ change_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_sl
 	{
 		kluster_before_change(modify);
 		if (modify->batch != NULL)
-			collect_change(modify, target, plan_slot, after, unchecked);
+			collect_change(modify, target, plan_slot, after);
 		else
-			is_changed = send_change(modify, after, unchecked);
+			is_changed = send_change(modify, after);
 	}
 	MemoryContextSwitchTo(caller);
 	return is_changed;
@@ -354,10 +317,9 @@ change_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_sl
 
 /* `after`: NULL for a DELETE. */
 static void
-log_references(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot, TupleTableSlot *after,
-			   bool unchecked)
+log_references(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan_slot, TupleTableSlot *after)
 {
-	const List *logs = unchecked ? modify->watched : modify->references;
+	const List *logs = modify->references;
 	HeapTupleData before;
 	bool has_early = modify->early != NULL && (after != NULL || modify->early->trig_delete_after_row);
 
@@ -387,7 +349,7 @@ move_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot, Tup
 		if (triggers->trig_delete_before_row && !kluster_fire_before_delete(modify->estate, target, &before))
 			return NULL;
 	}
-	if (!change_row(modify, target, plan_slot, NULL, false))
+	if (!change_row(modify, target, plan_slot, NULL))
 		return NULL;
 	kluster_queue_early_triggers(modify->early, modify->owner, target, &before, NULL);
 	if (triggers != NULL)
@@ -428,7 +390,6 @@ kluster_update(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 {
 	KlusterModify *modify = target->ri_FdwState;
 	MemoryContext caller;
-	bool unchecked;
 
 	modify->moved_to = InvalidOid;
 	/* PostgreSQL reads its own copy of this flag after the row. */
@@ -445,14 +406,13 @@ kluster_update(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	kluster_check_policies(modify, target, slot, WCO_RLS_UPDATE_CHECK);
 	kluster_check_row(modify, target, slot, estate);
 	MemoryContextSwitchTo(caller);
-	unchecked = takes_over_checks(modify, target, plan_slot, slot);
-	if (!change_row(modify, target, plan_slot, slot, unchecked))
+	if (!change_row(modify, target, plan_slot, slot))
 		return NULL;
 	if (modify->written_keys != NIL || modify->guards != NIL)
 		check_indexes(modify, target, plan_slot, slot);
 	kluster_note_stored(modify, slot);
 	kluster_capture_change(modify, target, plan_slot, slot);
-	log_references(modify, target, plan_slot, slot, unchecked);
+	log_references(modify, target, plan_slot, slot);
 	return with_version(modify, slot, kluster_own_version());
 }
 
@@ -474,12 +434,11 @@ TupleTableSlot *
 kluster_delete(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, TupleTableSlot *plan_slot)
 {
 	KlusterModify *modify = target->ri_FdwState;
-	bool unchecked = takes_over_checks(modify, target, plan_slot, NULL);
 
-	if (!change_row(modify, target, plan_slot, NULL, unchecked))
+	if (!change_row(modify, target, plan_slot, NULL))
 		return NULL;
 	kluster_capture_change(modify, target, plan_slot, NULL);
-	log_references(modify, target, plan_slot, NULL, unchecked);
+	log_references(modify, target, plan_slot, NULL);
 	store_deleted_row(modify, slot, plan_slot);
 	return modify->candidates == NULL ? slot : with_version(modify, slot, modify->identity->locked->version);
 }

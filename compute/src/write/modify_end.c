@@ -9,8 +9,6 @@
 #include "lib/ilist.h"
 #include "utils/rel.h"
 
-#include "table/foreign_key.h"
-#include "table/foreign_key_entry.h"
 #include "table/table_shape.h"
 #include "write/batch.h"
 #include "write/modify.h"
@@ -93,27 +91,6 @@ kluster_send_waiting(EState *estate, KlusterModify *last)
 	}
 }
 
-static const List *
-related_tables(KlusterModify *modify)
-{
-	Oid relid = RelationGetRelid(modify->relation);
-	MemoryContext caller;
-	ListCell *cell;
-
-	if (modify->related != NIL)
-		return modify->related;
-	caller = MemoryContextSwitchTo(modify->estate->es_query_cxt);
-	modify->related = list_make1_oid(relid);
-	foreach(cell, kluster_foreign_keys_of(relid, 0))
-	{
-		const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(lfirst_oid(cell));
-
-		modify->related = lappend_oid(modify->related, key->relid == relid ? key->referenced : key->relid);
-	}
-	MemoryContextSwitchTo(caller);
-	return modify->related;
-}
-
 void
 kluster_send_interfering(KlusterModify *modify)
 {
@@ -129,7 +106,7 @@ kluster_send_interfering(KlusterModify *modify)
 		/* Among new rows the order of the first ones is enough. */
 		if (other->estate == modify->estate && other->owner != modify->owner &&
 			(kluster_batch_waits(other->batch) || (modify->batch != NULL && has_new_rows(other))) &&
-			list_member_oid(related_tables(modify), RelationGetRelid(other->relation)))
+			RelationGetRelid(modify->relation) == RelationGetRelid(other->relation))
 			kluster_send_waiting(modify->estate, other);
 	}
 }
@@ -183,9 +160,6 @@ kluster_finish_changes(EState *estate)
 		kluster_check_written_keys(modify->written_keys);
 	}
 	kluster_enforce_references(estate);
-	/* Last, because an action can remove a row that lacks its referenced row. Otherwise the last turn does it. */
-	if (!kluster_has_turns_left(estate))
-		kluster_check_statement(estate);
 }
 
 void

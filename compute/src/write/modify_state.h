@@ -11,7 +11,6 @@
 
 #include "table/options.h"
 #include "read/row_identity.h"
-#include "constraints/inserted_keys.h"
 #include "write/targets.h"
 #include "constraints/written_keys.h"
 #include "types/value.h"
@@ -43,16 +42,12 @@ typedef struct KlusterModify
 	StringInfoData insert; /* INSERT INTO ... VALUES */
 	StringInfoData claim;  /* the same for kluster_claim_row() */
 	StringInfoData statement;
-	List *key_values;	/* INSERT: see KlusterChange */
-	KlusterSpan *spans; /* of the values of the last row in `statement`, if there are key_values */
-	List *written_keys; /* constraints of which the compute node checks the rows (written_keys.h) */
-	List *references;	/* logs for the foreign keys that the compute node enforces (reference_log.h) */
-	List *watched;		/* those for a change that can cause a watched action (watched_action.h) */
-	List *related;		/* this table, and those that share a foreign key with it; NIL: not needed yet */
-	List *guards;		/* index_guard.h */
-	TriggerDesc *early; /* triggers that come before the actions of foreign keys (after_trigger.h) */
-	List *outer;		/* kluster_outer_modifies() */
-	HTAB *inner;		/* inner_changes.h; NULL: none */
+	List *written_keys;			 /* constraints of which the compute node checks the rows (written_keys.h) */
+	List *references;			 /* logs for its foreign keys (reference_log.h) */
+	List *guards;				 /* index_guard.h */
+	TriggerDesc *early;			 /* triggers that come before the actions of foreign keys (after_trigger.h) */
+	List *outer;				 /* kluster_outer_modifies() */
+	HTAB *inner;				 /* inner_changes.h; NULL: none */
 	SubTransactionId running_in; /* InvalidSubTransactionId: it has changed all its rows */
 	KlusterIdentity *identity;
 	struct KlusterCandidates
@@ -138,7 +133,7 @@ extern void kluster_begin_waiting(KlusterModify *modify);
 
 /*
  * Sends the collected rows of all tables of the statement, in the order of their first rows, up to and
- * including those of `last` (NULL: all). The order matters because a row may refer to an earlier one.
+ * including those of `last` (NULL: all). The order matters for unique keys.
  */
 extern void kluster_send_waiting(EState *estate, KlusterModify *last);
 

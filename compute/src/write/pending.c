@@ -18,7 +18,6 @@
 #include "read/read_ahead.h"
 #include "read/scan.h"
 #include "remote/connections/level.h"
-#include "table/watched_action.h"
 #include "write/changed_rows.h"
 #include "write/deferral.h"
 #include "write/drawn_values.h"
@@ -128,10 +127,9 @@ names_table(const PlannedStmt *statement, Oid relid)
 }
 
 static bool
-reads_changed_table(const PlannedStmt *inner, const List *targets, CmdType operation)
+reads_changed_table(const PlannedStmt *inner, const List *targets)
 {
 	const ListCell *cell;
-	const ListCell *acted_on;
 
 	foreach(cell, targets)
 	{
@@ -139,9 +137,6 @@ reads_changed_table(const PlannedStmt *inner, const List *targets, CmdType opera
 
 		if (names_table(inner, relid))
 			return true;
-		foreach(acted_on, kluster_acted_on(relid, operation))
-			if (names_table(inner, lfirst_oid(acted_on)))
-				return true;
 	}
 	return false;
 }
@@ -154,9 +149,8 @@ could_notice(const PlannedStmt *inner, const Writer *writer)
 
 	return inner == NULL || inner->commandType != CMD_SELECT || inner->hasModifyingCTE ||
 		   outer->es_plannedstmt == NULL || outer->es_plannedstmt->hasModifyingCTE ||
-		   reads_changed_table(inner, outer->es_opened_result_relations,
-							   outer->es_plannedstmt->commandType) ||
-		   reads_changed_table(inner, outer->es_tuple_routing_result_relations, CMD_INSERT);
+		   reads_changed_table(inner, outer->es_opened_result_relations) ||
+		   reads_changed_table(inner, outer->es_tuple_routing_result_relations);
 }
 
 /*
@@ -386,9 +380,9 @@ kluster_start_writer(QueryDesc *query, KlusterCalls calls)
 }
 
 bool
-kluster_must_defer(EState *estate, Oid relid, CmdType operation)
+kluster_must_defer(EState *estate, Oid relid)
 {
 	const Writer *writer = find(estate);
 
-	return kluster_start_scans(estate, relid, operation) || (writer != NULL && writer->calls_stable);
+	return kluster_start_scans(estate, relid) || (writer != NULL && writer->calls_stable);
 }

@@ -39,7 +39,7 @@ extern void kluster_send_before_query(const QueryDesc *query);
 extern void kluster_start_writer(QueryDesc *query, KlusterCalls calls);
 
 /* Call it before the first change of a table, for kluster_start_scans(). Must the changes be deferred (deferral.h)? */
-extern bool kluster_must_defer(EState *estate, Oid relid, CmdType operation);
+extern bool kluster_must_defer(EState *estate, Oid relid);
 
 /* Before the first row is routed to a partition: counts the functions of the constraints that it does not inherit. */
 extern void kluster_note_partition(ModifyTableState *state, ResultRelInfo *partition);

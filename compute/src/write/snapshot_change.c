@@ -6,17 +6,13 @@
 #include "utils/memutils.h"
 
 #include "base/quote.h"
-#include "constraints/deferred_key.h"
-#include "constraints/key_text.h"
 #include "read/snapshot_rows.h"
 #include "remote/transactions/isolation.h"
-#include "table/compute_key.h"
 #include "table/mirrors.h"
 #include "table/options.h"
 #include "table/table_shape.h"
 #include "write/change_text.h"
 #include "write/snapshot_change.h"
-#include "write/unchecked.h"
 
 bool
 kluster_changes_snapshot(const KlusterChange *change)
@@ -25,30 +21,6 @@ kluster_changes_snapshot(const KlusterChange *change)
 		return false;
 	kluster_require_snapshot(kluster_reading_shard(change->shard));
 	return kluster_uses_snapshots();
-}
-
-/* The shard would accept a referenced row that is too new, and would report one that was deleted since as a violation. */
-static uint64
-execute_with_references(const KlusterChange *change, const List *references,
-						uint64 (*execute)(const KlusterChange *))
-{
-	List *doubtful = NIL;
-	uint64 affected;
-	const ListCell *cell;
-
-	foreach(cell, references)
-	{
-		KlusterKeyValues *values = lfirst(cell);
-		const KlusterForeignKey *key = values->key;
-
-		if ((key->deferrable && kluster_is_deferred_now(key->constraint, key->deferred)) ||
-			!kluster_lock_referenced_in_snapshot(values))
-			doubtful = lappend(doubtful, values);
-	}
-	affected = execute(change);
-	foreach(cell, doubtful)
-		kluster_check_values(lfirst(cell), change->estate);
-	return affected;
 }
 
 /* ON CONFLICT DO NOTHING must not skip a row because of one that the snapshot does not have as it is now. */
@@ -76,13 +48,9 @@ check_conflicts(const KlusterChange *change)
 static uint64
 insert_rows(const KlusterChange *change, uint64 (*execute)(const KlusterChange *))
 {
-	uint64 affected;
+	uint64 affected = execute(change);
 
-	/* With ON CONFLICT DO NOTHING, the compute node checks the foreign keys anyway. */
-	if (change->conflicts == NULL)
-		return execute_with_references(change, change->key_values, execute);
-	affected = execute(change);
-	if (affected < change->rows)
+	if (change->conflicts != NULL && affected < change->rows)
 		check_conflicts(change);
 	return affected;
 }
@@ -101,7 +69,7 @@ keeps_keys(Oid relid, const KlusterChangeText *text)
 static uint64
 update_or_delete(const KlusterChange *change, uint64 (*execute)(const KlusterChange *))
 {
-	const KlusterChangeText *text = kluster_read_change(kluster_checked_text(change->sql));
+	const KlusterChangeText *text = kluster_read_change(change->sql);
 	KlusterRows rows = kluster_rows_in(change->relation, text->rows);
 	KlusterChange known = *change;
 

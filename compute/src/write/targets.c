@@ -26,7 +26,6 @@
 #include "remote/transactions/isolation.h"
 #include "write/snapshot_change.h"
 #include "write/targets.h"
-#include "write/unchecked.h"
 #include "constraints/violation.h"
 
 /*
@@ -168,28 +167,29 @@ static KlusterConnection *
 connection_for(const KlusterChange *change, uint32 shard, KlusterAccess access)
 {
 	KlusterConnection *connection = kluster_connection_for(change->relation, shard, access);
-	KlusterBlame blame = {change->operation == CMD_DELETE ? kluster_raise_delete_violation
-														  : kluster_raise_violation,
-						  change->relation, change->row};
+	KlusterBlame blame = {kluster_raise_violation, change->relation, change->row};
 	KlusterWrite write = {shard, change->relation, change->operation == CMD_INSERT, change->keeps_keys};
 
 	/* The running statement must end first, because it concerns another row. */
 	kluster_await(connection);
 	kluster_before_write(&write);
 	kluster_blame(connection, &blame);
+	connection->wants_shard_keys = !kluster_is_managed(change->relation);
 	return connection;
 }
 
 static const char *
 with_hint(const KlusterChange *change, const char *sql)
 {
-	return change->hint == NULL ? sql : kluster_hinted_text(sql, change->hint);
+	int verb = (int) strcspn(sql, " ");
+
+	return change->hint == NULL ? sql : psprintf("%.*s /*+ %s */%s", verb, sql, change->hint, sql + verb);
 }
 
 static bool
 is_refused(KlusterConnection *connection)
 {
-	return kluster_violates_foreign_key(connection) || kluster_error_code(connection) == ER_DUP_ENTRY;
+	return kluster_error_code(connection) == ER_DUP_ENTRY;
 }
 
 static bool
@@ -229,31 +229,20 @@ static uint64
 execute(const KlusterChange *change, uint32 shard, KlusterAccess access)
 {
 	KlusterConnection *connection = connection_for(change, shard, access);
-	const KlusterUnchecked *unchecked = NULL;
 	const char *sql = change->sql;
 	uint64 affected;
 
-	if (change->conflicts != NULL && change->key_values != NIL)
-		unchecked = kluster_insert_without_checks(change);
-	else if (!kluster_execute_unless(connection, with_hint(change, sql), &affected,
-									 change->is_attempt ? is_failed_attempt : is_refused))
+	if (!kluster_execute_unless(connection, with_hint(change, sql), &affected,
+								change->is_attempt ? is_failed_attempt : is_refused))
 	{
 		if (change->is_attempt)
 		{
 			kluster_blame(connection, NULL);
 			return 0;
 		}
-		unchecked = kluster_without_checks(change, connection);
-		if (unchecked == NULL && change->singles != NIL)
+		if (change->singles != NIL)
 			return execute_singly(change, shard);
-		if (unchecked == NULL)
-			kluster_fail(connection, sql);
-	}
-	if (unchecked != NULL)
-	{
-		sql = unchecked->sql;
-		connection = connection_for(change, shard, access);
-		kluster_execute(connection, with_hint(change, sql), &affected);
+		kluster_fail(connection, sql);
 	}
 	if (access == KLUSTER_INSERT)
 		kluster_journal_insert(connection, sql);
@@ -264,8 +253,6 @@ execute(const KlusterChange *change, uint32 shard, KlusterAccess access)
 		check_warnings(connection, change);
 	else
 		check_nothing_cut(connection, change);
-	if (unchecked != NULL)
-		kluster_check_unchecked(unchecked, affected, change->estate);
 	return affected;
 }
 
@@ -321,7 +308,7 @@ static void
 note(const KlusterChange *change, uint64 rows)
 {
 	kluster_count_rows(change->relation, change->operation, rows);
-	kluster_note_change(change->relation, change->operation,
+	kluster_note_change(change->relation,
 						change->estate != NULL ? change->estate->es_output_cid : GetCurrentCommandId(true));
 }
 
@@ -352,7 +339,7 @@ static bool
 is_locked(KlusterConnection *connection)
 {
 	return kluster_error_code(connection) == KLUSTER_ER_LOCK_NOWAIT ||
-		   kluster_error_code(connection) == ER_DATA_OUT_OF_RANGE || kluster_violates_foreign_key(connection);
+		   kluster_error_code(connection) == ER_DATA_OUT_OF_RANGE;
 }
 
 bool
@@ -391,15 +378,10 @@ insert_later(const KlusterChange *change)
 	List *others;
 	ListCell *cell;
 
-	if (change->key_values != NIL && kluster_changes_snapshot(change))
-	{
-		(void) kluster_change(change);
-		return;
-	}
 	note(change, change->rows);
-	if (change->key_values != NIL || (change->shard != KLUSTER_ALL_SHARDS && may_be_cut(change->sql)))
+	if (change->shard != KLUSTER_ALL_SHARDS && may_be_cut(change->sql))
 	{
-		/* It may have to be repeated in another way or leave a note, so its answer is needed now. */
+		/* It may leave a note, so its answer is needed now. */
 		(void) execute(change, change->shard, KLUSTER_INSERT);
 		return;
 	}

@@ -65,7 +65,6 @@ typedef struct KlusterChange
 	bool
 		is_attempt; /* an INSERT that affects no row if a key or kluster_append_duplicate_failure() refuses one */
 
-	List *key_values; /* of an INSERT, for each foreign key of the table, see kluster_begin_keys() */
 } KlusterChange;
 
 /*

@@ -1,8 +1,8 @@
 /*
  * truncate.c: TRUNCATE as a DELETE, because MySQL's own TRUNCATE cannot be rolled back.
  *
- * Tables that are linked by foreign keys are emptied together in any order, so MySQL must not check the
- * references for each row. But another session may meanwhile insert a row that refers to a row which is not
+ * Tables that are linked by foreign keys are emptied together in any order.
+ * But a program that writes to the shard directly may meanwhile insert a row that refers to a row which is not
  * deleted yet. So the deletes are repeated until no table had any rows left. Later inserts wait for the
  * deleted rows.
  */
@@ -20,13 +20,12 @@
 #include "table/shape_text.h"
 #include "write/targets.h"
 #include "write/truncate.h"
-#include "write/unchecked.h"
 
 /* Maximum number of repetitions while other sessions insert rows. */
 #define MOST_ROUNDS 100
 
 static uint64
-empty(Oid relid, bool is_linked)
+empty(Oid relid)
 {
 	KlusterTable *table = kluster_table(relid);
 	KlusterChange change = {.relation = relid, .shard = table->shard, .operation = CMD_DELETE};
@@ -34,7 +33,7 @@ empty(Oid relid, bool is_linked)
 	uint64 deleted;
 
 	initStringInfo(&sql);
-	appendStringInfo(&sql, "DELETE%s FROM ", is_linked ? KLUSTER_WITHOUT_CHECKS : "");
+	appendStringInfoString(&sql, "DELETE FROM ");
 	kluster_append_table(&sql, table);
 	change.sql = sql.data;
 	deleted = kluster_change(&change);
@@ -61,7 +60,7 @@ empty_linked(const List *relids)
 					 get_rel_name(linitial_oid(relids)))));
 		deleted = 0;
 		foreach(cell, relids)
-			deleted += empty(lfirst_oid(cell), true);
+			deleted += empty(lfirst_oid(cell));
 	}
 }
 
@@ -89,7 +88,7 @@ kluster_delete_all_rows(const List *relids)
 		if (kluster_foreign_keys_of(relid, 0) != NIL)
 			linked = lappend_oid(linked, relid);
 		else
-			(void) empty(relid, false);
+			(void) empty(relid);
 	}
 	if (linked != NIL)
 		empty_linked(linked);

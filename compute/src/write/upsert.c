@@ -30,7 +30,6 @@
 #include "remote/transactions/isolation.h"
 #include "table/mirrors.h"
 #include "table/table_shape.h"
-#include "table/watched_action.h"
 #include "write/batch.h"
 #include "write/changed_rows.h"
 #include "constraints/reference_log.h"
@@ -42,17 +41,6 @@
 
 /* Maximum number of attempts while another session repeatedly inserts and deletes the row. */
 #define MOST_ATTEMPTS 20
-
-/* Could the statement tell that a shard runs the actions of foreign keys with each row, and not at its end? */
-static bool
-observes_actions(const KlusterModify *modify, const TriggerDesc *triggers)
-{
-	const PlannedStmt *statement = modify->estate->es_plannedstmt;
-
-	return ((statement->hasModifyingCTE && list_length(statement->resultRelations) > 1) ||
-			(triggers != NULL && (triggers->trig_update_before_row || triggers->trig_insert_before_row))) &&
-		   kluster_acted_on(RelationGetRelid(modify->relation), CMD_UPDATE) != NIL;
-}
 
 KlusterUpsert *
 kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, const List *arbiters)
@@ -72,8 +60,6 @@ kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, const List *a
 			modify->searcher = arbiter;
 	}
 	upsert->touched = kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation));
-	modify->watched = kluster_begin_watched_references(modify->estate, modify->relation, CMD_UPDATE,
-													   observes_actions(modify, target->ri_TrigDesc));
 	modify->early = kluster_take_early_triggers(target);
 	return upsert;
 }
@@ -148,8 +134,7 @@ identity_of(KlusterModify *modify, HeapTuple existing, TupleTableSlot *before)
 	return kluster_stored_identity(modify, modify->stored_key, existing, before);
 }
 
-/* Returns whether the compute node enforces all foreign keys for the change. */
-static bool
+static void
 collect_update(KlusterModify *modify, HeapTuple existing, TupleTableSlot *before, TupleTableSlot *after)
 {
 	KlusterRowChange change = {.after = after, .changed = kluster_changed_columns(modify, existing, after)};
@@ -158,13 +143,11 @@ collect_update(KlusterModify *modify, HeapTuple existing, TupleTableSlot *before
 	(void) kluster_set_add(modify->upsert->touched, identity, (int) strlen(identity));
 	kluster_note_inner_change(modify->outer, identity);
 	if (change.changed == NULL && !modify->table->has_stamps)
-		return false;
+		return;
 	if (change.changed != NULL)
 		kluster_pass_guards(modify->guards, after, change.changed, modify->estate);
 	change.condition = identity + strlen(" WHERE ");
-	change.unchecked = kluster_takes_over_checks(modify->watched, existing, after);
 	kluster_collect_change(modify->batch, &change);
-	return change.unchecked;
 }
 
 static void
@@ -190,7 +173,6 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	const StringInfoData *key = &modify->upsert->arbiter->key;
 	TupleTableSlot *after;
 	HeapTuple before;
-	bool unchecked;
 
 	ExecForceStoreHeapTuple(existing, set->oc_Existing, false);
 	set->oc_Existing->tts_tableOid = RelationGetRelid(modify->relation);
@@ -226,10 +208,10 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	/* In PostgreSQL that row would conflict with this one when its turn has come. */
 	if (modify->proposal != NULL && kluster_is_stored_later(modify->proposal, after))
 		raise_second_time();
-	unchecked = collect_update(modify, existing, set->oc_Existing, after);
+	collect_update(modify, existing, set->oc_Existing, after);
 	kluster_capture_upsert(modify, target, before, after);
 	kluster_queue_early_triggers(modify->early, modify->owner, target, before, after);
-	kluster_log_change(unchecked ? modify->watched : modify->references, before, after);
+	kluster_log_change(modify->references, before, after);
 	ExecARUpdateTriggers(modify->estate, target, NULL, NULL, NULL, before, after, NIL,
 						 modify->owner->mt_oc_transition_capture, false);
 	return after;

@@ -4,7 +4,7 @@
  * - ACCESS EXCLUSIVE for changed tables: nobody may see their rows.
  * - EXCLUSIVE for tables in which queries have locked rows.
  * - SHARE for tables in which a change would make the shard check or change rows of a changed table, because the shard
- *   takes no lock of PostgreSQL for a foreign key.
+ *   takes no lock of PostgreSQL for a foreign key. Compute nodes before version 1.9 leave keys to it.
  * - SHARE for all tables that were read, if the transaction has one snapshot.
  *
  * Each lock belongs to the subtransaction whose rows it protects, which may be an outer one.

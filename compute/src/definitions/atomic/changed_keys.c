@@ -3,16 +3,9 @@
  */
 #include "postgres.h"
 
-#include "access/genam.h"
-#include "access/htup_details.h"
-#include "access/table.h"
-#include "catalog/pg_constraint.h"
 #include "miscadmin.h"
-#include "utils/fmgroids.h"
 #include "utils/memutils.h"
-#include "utils/snapmgr.h"
 
-#include "base/assertion.h"
 #include "base/quote.h"
 #include "definitions/atomic/changed_keys.h"
 #include "remote/connections/failure.h"
@@ -312,26 +305,6 @@ search_change(Search *search, const KlusterSentChange *change)
 	return assigned_keys(table, parts);
 }
 
-/* Can an action have changed the key itself? */
-static bool
-has_cascaded_key(const KlusterChangedTable *table)
-{
-	ListCell *link;
-	ListCell *cell;
-
-	foreach(link, table->causes)
-		foreach(cell, table->columns)
-		{
-			const KlusterLink *cause = lfirst(link);
-			const KlusterStoredColumn *column = lfirst(cell);
-
-			if (column->is_key && cause->sets_on_update && kluster_has_name(cause->columns, column->name) &&
-				kluster_has_name(table->assigned, column->name))
-				return true;
-		}
-	return false;
-}
-
 static void
 search_table(uint32 shard, KlusterChangedTable *table)
 {
@@ -361,82 +334,13 @@ search_table(uint32 shard, KlusterChangedTable *table)
 		add_locked_rows(shard, table, "", "TRUE");
 	if (search.first_id != PG_UINT64_MAX)
 		search.conditions = lappend(search.conditions, generated_keys(table, search.first_id));
-	table->new_keys =
-		search.needs_all_new || has_cascaded_key(table) ? list_make1("TRUE") : search.conditions;
-}
-
-/* Adds the former rows that referred to changed rows of the parent. Returns whether there were new ones. */
-static bool
-follow_action(const KlusterBranchChanges *changes, const KlusterChangedTable *child, const KlusterLink *link)
-{
-	const KlusterChangedTable *parent = kluster_changed_table(changes, link->parent);
-	/* A statement can name a temporary table only once. */
-	char *target = parent == child ? kluster_scratch_table(changes->shard, child, true) : child->keys;
-	StringInfoData sql;
-	ListCell *column;
-	ListCell *referenced;
-	uint64 added;
-
-	KLUSTER_ASSERT(parent != NULL && child->keys != NULL);
-	KLUSTER_ASSERT(list_length(link->columns) == list_length(link->referenced));
-	initStringInfo(&sql);
-	appendStringInfo(
-		&sql,
-		"INSERT IGNORE INTO %s SELECT %s FROM %s AS k STRAIGHT_JOIN %s AS p ON %s STRAIGHT_JOIN %s AS t ON ",
-		target, kluster_column_list(child, KLUSTER_OWN_NAMES, "t", true), parent->keys, parent->text,
-		kluster_same_key(parent, "p", "k"), child->text);
-	forboth(column, link->columns, referenced, link->referenced)
-		appendStringInfo(&sql, "t.%s = p.%s AND ", (char *) lfirst(column), (char *) lfirst(referenced));
-	appendStringInfoString(&sql, is_locked(child));
-	if (parent == child)
-		appendStringInfo(&sql, "; INSERT IGNORE INTO %s SELECT * FROM %s", child->keys, target);
-	kluster_execute(kluster_ddl_connection(changes->shard), sql.data, &added);
-	return added > 0;
-}
-
-/* Also former versions count, because this transaction may have validated or dropped the key. */
-static bool
-has_unchecked_foreign_keys(void)
-{
-	Relation catalog = table_open(ConstraintRelationId, AccessShareLock);
-	ScanKeyData keys[2];
-	SysScanDesc scan;
-	bool found;
-
-	ScanKeyInit(&keys[0], Anum_pg_constraint_contype, BTEqualStrategyNumber, F_CHAREQ,
-				CharGetDatum(CONSTRAINT_FOREIGN));
-	ScanKeyInit(&keys[1], Anum_pg_constraint_convalidated, BTEqualStrategyNumber, F_BOOLEQ,
-				BoolGetDatum(false));
-	scan = systable_beginscan(catalog, InvalidOid, false, SnapshotAny, lengthof(keys), keys);
-	found = HeapTupleIsValid(systable_getnext(scan));
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
-	return found;
-}
-
-/* Under a key that is NOT VALID, a row can get its parent from this branch. No former row of the parent leads to it. */
-static bool
-may_act_on_orphans(const KlusterBranchChanges *changes, const KlusterChangedTable *child)
-{
-	ListCell *cell;
-
-	foreach(cell, child->causes)
-	{
-		const KlusterLink *link = lfirst(cell);
-		const KlusterChangedTable *parent = kluster_changed_table(changes, link->parent);
-
-		if (parent->inserts || kluster_assigns(parent, link->referenced))
-			return has_unchecked_foreign_keys();
-	}
-	return false;
+	table->new_keys = search.needs_all_new ? list_make1("TRUE") : search.conditions;
 }
 
 void
 kluster_find_changed_keys(const KlusterBranchChanges *changes)
 {
-	bool has_added = true;
 	ListCell *cell;
-	ListCell *link;
 
 	foreach(cell, changes->tables)
 	{
@@ -446,19 +350,6 @@ kluster_find_changed_keys(const KlusterBranchChanges *changes)
 			continue;
 		table->keys = kluster_scratch_table(changes->shard, table, true);
 		search_table(changes->shard, table);
-		if (may_act_on_orphans(changes, table))
-			add_locked_rows(changes->shard, table, "", "TRUE");
-	}
-	while (has_added)
-	{
-		has_added = false;
-		foreach(cell, changes->tables)
-		{
-			const KlusterChangedTable *table = lfirst(cell);
-
-			foreach(link, table->columns == NIL ? NIL : table->causes)
-				has_added = follow_action(changes, table, lfirst(link)) || has_added;
-		}
 	}
 	kluster_find_new_keys(changes);
 }

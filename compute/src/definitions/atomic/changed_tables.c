@@ -82,41 +82,24 @@ kluster_assigns(const KlusterChangedTable *table, const List *columns)
 	return false;
 }
 
-/* A number that grows with everything that is learned about the table. */
-static int
-knowledge(const KlusterChangedTable *table)
+const char *
+kluster_cause_of_actions(const KlusterBranchChanges *changes)
 {
-	return table->deletes + list_length(table->assigned) + bms_num_members(table->levels);
-}
-
-/* Returns whether something new was learned about the child. */
-static bool
-follow(KlusterBranchChanges *changes, KlusterLink *link)
-{
-	const KlusterChangedTable *parent =
-		kluster_has_action(link) ? kluster_changed_table(changes, link->parent) : NULL;
-	KlusterChangedTable *child;
-	bool deletes;
-	bool sets;
-	int before;
 	ListCell *cell;
 
-	if (parent == NULL || (!parent->deletes && parent->assigned == NIL && !parent->assigns_any))
-		return false;
-	kluster_read_link_columns(changes->shard, link);
-	deletes = parent->deletes && link->deletes;
-	sets = (parent->deletes && link->sets_on_delete) ||
-		   (link->sets_on_update && kluster_assigns(parent, link->referenced));
-	if (!deletes && !sets)
-		return false;
-	child = add_table(changes, link->child);
-	before = knowledge(child);
-	child->causes = list_append_unique_ptr(child->causes, link);
-	child->levels = bms_union(child->levels, parent->levels);
-	child->deletes = child->deletes || deletes;
-	foreach(cell, sets ? link->columns : NIL)
-		child->assigned = kluster_add_name(child->assigned, lfirst(cell));
-	return knowledge(child) > before;
+	foreach(cell, changes->links)
+	{
+		KlusterLink *link = lfirst(cell);
+		const KlusterChangedTable *parent = kluster_changed_table(changes, link->parent);
+
+		if (parent == NULL || !((KlusterSentChange *) linitial(parent->changes))->table->has_shard_keys)
+			continue;
+		kluster_read_link_columns(changes->shard, link);
+		if ((parent->deletes && (link->deletes || link->sets_on_delete)) ||
+			(link->sets_on_update && kluster_assigns(parent, link->referenced)))
+			return parent->text;
+	}
+	return NULL;
 }
 
 KlusterBranchChanges *
@@ -125,7 +108,6 @@ kluster_branch_changes(KlusterConnection *branch)
 	KlusterBranchChanges *changes = palloc0(sizeof(KlusterBranchChanges));
 	MemoryContext scratch =
 		AllocSetContextCreate(CurrentMemoryContext, "kluster change", ALLOCSET_DEFAULT_SIZES);
-	bool has_learned = true;
 	ListCell *cell;
 
 	changes->branch = branch;
@@ -147,11 +129,5 @@ kluster_branch_changes(KlusterConnection *branch)
 	MemoryContextDelete(scratch);
 	if (changes->tables != NIL)
 		changes->links = kluster_shard_links(changes->shard);
-	while (has_learned)
-	{
-		has_learned = false;
-		foreach(cell, changes->links)
-			has_learned = follow(changes, lfirst(cell)) || has_learned;
-	}
 	return changes;
 }

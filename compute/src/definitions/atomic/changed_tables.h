@@ -1,5 +1,5 @@
 /*
- * changed_tables.h: the tables whose rows a branch may have changed, by statements or by the actions of foreign keys.
+ * changed_tables.h: the tables whose rows a branch may have changed.
  */
 #ifndef KLUSTER_CHANGED_TABLES_H
 #define KLUSTER_CHANGED_TABLES_H
@@ -18,7 +18,6 @@ typedef struct KlusterChangedTable
 	List *columns;	   /* of KlusterStoredColumn; NIL: its rows are not saved */
 	Bitmapset *levels; /* of the subtransactions that have changed it */
 	List *changes;	   /* of KlusterSentChange */
-	List *causes;	   /* the KlusterLinks whose actions change it */
 	bool inserts;
 	bool deletes;
 	List *assigned; /* columns */
@@ -49,5 +48,8 @@ extern KlusterChangeText *kluster_parts_of(const KlusterSentChange *change);
 
 /* A column on the left side of an assignment, without the alias of its table. */
 extern char *kluster_target_column(char *target);
+
+/* A table that a user has mapped, for whose changes MySQL may have run actions of foreign keys; NULL: none. */
+extern const char *kluster_cause_of_actions(const KlusterBranchChanges *changes);
 
 #endif

@@ -11,7 +11,6 @@
 #include "remote/statements/branch.h"
 #include "remote/transactions/transaction.h"
 #include "table/shape_text.h"
-#include "write/unchecked.h"
 
 /* The changed rows of a table, as they were at the begin of a subtransaction. */
 typedef struct Image
@@ -31,19 +30,6 @@ spans_savepoints(const KlusterBranchChanges *changes)
 	foreach(cell, changes->tables)
 		if (bms_membership(((KlusterChangedTable *) lfirst(cell))->levels) == BMS_MULTIPLE)
 			return true;
-	return false;
-}
-
-static bool
-causes_changes(const KlusterBranchChanges *changes, const KlusterChangedTable *table)
-{
-	ListCell *cell;
-	ListCell *link;
-
-	foreach(cell, changes->tables)
-		foreach(link, ((KlusterChangedTable *) lfirst(cell))->causes)
-			if (strcmp(((KlusterLink *) lfirst(link))->parent, table->text) == 0)
-				return true;
 	return false;
 }
 
@@ -80,8 +66,7 @@ kluster_choose_saved_tables(const KlusterBranchChanges *changes)
 		const KlusterStep *creation = creation_of(changes->shard, table);
 
 		/* Each rollback of these rows drops the table. */
-		if (creation != NULL && !is_stepwise && creation->level == bms_singleton_member(table->levels) &&
-			!causes_changes(changes, table))
+		if (creation != NULL && !is_stepwise && creation->level == bms_singleton_member(table->levels))
 			continue;
 		table->columns = kluster_stored_columns(changes->shard, table->text);
 		if (!has_key(table))
@@ -138,18 +123,20 @@ step_back(const KlusterBranchChanges *changes)
 	return images;
 }
 
+#define WITHOUT_CHECKS " /*+ SET_VAR(foreign_key_checks = 0) */"
+
 /* Deletes the rows with the keys that another table has, whose alias must not be the name of the table. Without checks, foreign keys run no actions. */
 static char *
 deletion_text(const KlusterChangedTable *table, const char *keys)
 {
-	return psprintf("DELETE" KLUSTER_WITHOUT_CHECKS " %s FROM %s AS kluster$keys STRAIGHT_JOIN %s ON %s",
-					table->text, keys, table->text, kluster_same_key(table, table->text, "kluster$keys"));
+	return psprintf("DELETE" WITHOUT_CHECKS " %s FROM %s AS kluster$keys STRAIGHT_JOIN %s ON %s", table->text,
+					keys, table->text, kluster_same_key(table, table->text, "kluster$keys"));
 }
 
 static char *
 insertion_text(const KlusterChangedTable *table, const char *rows)
 {
-	return psprintf("INSERT" KLUSTER_WITHOUT_CHECKS " INTO %s (%s) SELECT %s FROM %s", table->text,
+	return psprintf("INSERT" WITHOUT_CHECKS " INTO %s (%s) SELECT %s FROM %s", table->text,
 					kluster_column_list(table, KLUSTER_OWN_NAMES, NULL, false),
 					kluster_column_list(table, KLUSTER_POSITIONS, NULL, false), rows);
 }
@@ -207,10 +194,9 @@ save_rows(uint32 shard, const KlusterChangedTable *table, int level, const char 
 {
 	KlusterWork step = step_beside(shard, table, level);
 	char *saved = kluster_table_text(step.database, step.table);
-	char *deletion =
-		are_all ? psprintf("DELETE" KLUSTER_WITHOUT_CHECKS " FROM %s WHERE EXISTS (SELECT 1 FROM %s)",
-						   table->text, saved)
-				: deletion_text(table, saved);
+	char *deletion = are_all ? psprintf("DELETE" WITHOUT_CHECKS " FROM %s WHERE EXISTS (SELECT 1 FROM %s)",
+										table->text, saved)
+							 : deletion_text(table, saved);
 
 	step.sql = psprintf("CREATE TABLE %s (existed boolean NOT NULL, %s, PRIMARY KEY (%s)) COMMENT '%s'",
 						saved, kluster_column_list(table, KLUSTER_DEFINITIONS, NULL, false),

@@ -31,10 +31,10 @@
 #include "definitions/tables/table_size.h"
 #include "index/index_column.h"
 #include "index/index_release.h"
+#include "table/compute_key.h"
 #include "table/keys/earlier_key.h"
 #include "table/keys/key_form.h"
 #include "table/options.h"
-#include "table/watched_action.h"
 
 #define HASH_DECISION "hash indexes"
 

@@ -101,6 +101,11 @@ commit_with_undo(KlusterConnection *branch, const char *table)
 	kluster_work_begin();
 	kluster_quiet_branch(branch);
 	changes = kluster_branch_changes(branch);
+	if (kluster_cause_of_actions(changes) != NULL)
+		refuse(table,
+			   psprintf("The actions of MySQL's foreign keys to %s could not be undone afterwards.",
+						kluster_cause_of_actions(changes)),
+			   OR_COMMIT);
 	without_key = kluster_choose_saved_tables(changes);
 	if (without_key != NULL)
 		refuse(

@@ -35,6 +35,7 @@
 #include "definitions/sequences/sequence_store.h"
 #include "remote/statements/progress.h"
 #include "table/compute_key.h"
+#include "table/foreign_key.h"
 #include "table/part.h"
 #include "table/shape_foreign_key.h"
 #include "table/shown/shown_event.h"
@@ -424,7 +425,7 @@ kluster_track_access(ObjectAccessType access, Oid class, Oid object, int column)
 		kluster_note_dropped_table(object);
 	if (access == OAT_DROP && class == ConstraintRelationId && is_tracking())
 		note_constraint_drop(object);
-	if (access == OAT_DROP && class == ConstraintRelationId && kluster_is_compute_key(object))
+	if (access == OAT_DROP && class == ConstraintRelationId && kluster_is_foreign_key(object))
 		kluster_invalidate_linked_tables(object);
 	if (access == OAT_DROP && class == PolicyRelationId)
 		kluster_before_policy_drop(object);

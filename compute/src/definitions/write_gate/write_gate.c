@@ -308,9 +308,3 @@ kluster_has_no_writers(void)
 {
 	return current_gate()->refused == CHANGES_ROWS || holds(CHANGE_LOCK);
 }
-
-bool
-kluster_are_rows_followed(void)
-{
-	return current_gate()->refused == CHANGES_DEFINITIONS || (gate.refused == CHANGES_ROWS && !has_pass());
-}

@@ -49,10 +49,4 @@ extern KlusterLock *kluster_write_gate_lock(bool stops_writers);
 /* Is it certain that no session without a pass writes? */
 extern bool kluster_has_no_writers(void);
 
-/*
- * While a gate refuses only DDL, somebody follows the rows in the binary logs. A closed gate counts too, because a statement is
- * planned before it waits for the gate to open.
- */
-extern bool kluster_are_rows_followed(void);
-
 #endif

@@ -308,7 +308,9 @@ greet(KlusterConnection *connection)
 		connection->key.purpose == KLUSTER_ANY
 			? SESSION_SETTINGS
 			: psprintf(SESSION_SETTINGS "%s%s; " STATEMENT_ROOM "; %s",
-					   kluster_foreign_key_checks ? "" : "; SET SESSION foreign_key_checks = 0",
+					   kluster_foreign_key_checks && connection->key.purpose != KLUSTER_DATA
+						   ? ""
+						   : "; SET SESSION foreign_key_checks = 0",
 					   connection->replica != 0 ? REPLICA_SETTINGS : "", kluster_greeting_text(connection));
 	uint64 room = 0;
 	bool greeted;

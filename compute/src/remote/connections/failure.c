@@ -133,15 +133,14 @@ kluster_is_connection_failure(unsigned int code)
 	return ERRCODE_TO_CATEGORY(state) == ERRCODE_CONNECTION_EXCEPTION && code != ER_ACCESS_DENIED_ERROR;
 }
 
-char *
-kluster_misreported_index(const char *message)
+/*
+ * When MySQL 9.7 finds a row that still refers to a changed one, it computes the multi-valued indexes of this row from a column that
+ * it has not read. It then reports an invalid value for such an index, instead of the foreign key. Stored terms are always valid.
+ */
+static bool
+is_misreported(const char *message)
 {
-	const char *name = strstr(message, "functional index 'kluster$terms_");
-
-	if (name == NULL)
-		return NULL;
-	name = strchr(name, '\'') + 1;
-	return pnstrdup(name, strcspn(name, "'"));
+	return strstr(message, "functional index 'kluster$terms_") != NULL;
 }
 
 unsigned int
@@ -152,7 +151,7 @@ kluster_error_code(KlusterConnection *connection)
 	if (connection->mysql == NULL)
 		return CR_SERVER_LOST;
 	code = connection->explained != 0 ? connection->explained : mysql_errno(connection->mysql);
-	if (code == INDEXED_JSON_IS_INVALID && kluster_misreported_index(mysql_error(connection->mysql)) != NULL)
+	if (code == INDEXED_JSON_IS_INVALID && is_misreported(mysql_error(connection->mysql)))
 		return ER_ROW_IS_REFERENCED_2;
 	return code == 0 ? CR_UNKNOWN_ERROR : code;
 }
@@ -282,14 +281,6 @@ kluster_raise(KlusterConnection *connection, const char *sql)
 					sql == NULL ? 0
 								: (errcontext("statement for the shard: %.*s%s", shown, sql,
 											  sql[shown] == '\0' ? "" : "..."))));
-}
-
-bool
-kluster_violates_foreign_key(KlusterConnection *connection)
-{
-	unsigned int code = kluster_error_code(connection);
-
-	return code == ER_NO_REFERENCED_ROW_2 || code == ER_ROW_IS_REFERENCED_2;
 }
 
 /* Did the error end the whole remote transaction, and not only the statement? */

@@ -36,14 +36,4 @@ extern const char *kluster_loss(KlusterConnection *connection);
 /* Does this error code mean that the connection was lost? */
 extern bool kluster_is_connection_failure(unsigned int code);
 
-/*
- * When MySQL 9.7 finds a row that still refers to a changed one, it computes the multi-valued indexes of this row from a column that
- * it has not read. It then reports an invalid value for such an index, instead of the foreign key. Stored terms are always valid, so
- * kluster_error_code() gives ER_ROW_IS_REFERENCED_2. Returns the name of the index in such a message; NULL for any other message.
- */
-extern char *kluster_misreported_index(const char *message);
-
-/* Did the statement fail because of a foreign key? */
-extern bool kluster_violates_foreign_key(KlusterConnection *connection);
-
 #endif

@@ -101,8 +101,10 @@ is_covered(const List *changes, int count, const KlusterSentChange *change)
 }
 
 static void
-note_change(KlusterFootprint *footprint, const char *sql, CmdType operation, int level)
+note_change(KlusterConnection *connection, const char *sql, CmdType operation)
 {
+	KlusterFootprint *footprint = connection->footprint;
+	int level = connection->depth;
 	bool has_hint = begins_with(strchr(sql, ' '), " /*+");
 	const char *start = strchr(has_hint ? kluster_find_outside(sql, "*/") : sql, '`');
 	const char *end = end_of_table(start);
@@ -117,6 +119,7 @@ note_change(KlusterFootprint *footprint, const char *sql, CmdType operation, int
 	}
 	table = use_table(footprint, start, end);
 	table->is_target = true;
+	table->has_shard_keys |= connection->has_shard_keys;
 	change.table = table;
 	if (footprint->bytes <= MOST_BYTES)
 		footprint->bytes += sizeof(change) + strlen(end);
@@ -140,11 +143,11 @@ kluster_note_statement(KlusterConnection *connection, const char *sql)
 	footprint->unanswered = NULL;
 	caller = MemoryContextSwitchTo(footprint->context);
 	if (begins_with(sql, "INSERT "))
-		note_change(footprint, sql, CMD_INSERT, connection->depth);
+		note_change(connection, sql, CMD_INSERT);
 	else if (begins_with(sql, "UPDATE "))
-		note_change(footprint, sql, CMD_UPDATE, connection->depth);
+		note_change(connection, sql, CMD_UPDATE);
 	else if (begins_with(sql, "DELETE "))
-		note_change(footprint, sql, CMD_DELETE, connection->depth);
+		note_change(connection, sql, CMD_DELETE);
 	else
 		note_query(footprint, sql, connection->depth);
 	MemoryContextSwitchTo(caller);
@@ -166,6 +169,7 @@ kluster_note_answer(KlusterConnection *connection)
 void
 kluster_note_user_text(KlusterConnection *connection, bool may_change)
 {
+	connection->wants_shard_keys = connection->key.purpose == KLUSTER_DATA;
 	if (!connection->active)
 		return;
 	kluster_footprint(connection)->has_any_table = true;

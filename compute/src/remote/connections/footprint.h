@@ -17,9 +17,10 @@
 /* MySQL keeps its metadata lock until the end of the branch, also after a rollback to a savepoint. */
 typedef struct KlusterUsedTable
 {
-	char *text;		/* "`database`.`table`" */
-	bool is_target; /* of a change */
-	int lock_level; /* the outermost one at which a query has locked rows; 0: none */
+	char *text;			 /* "`database`.`table`" */
+	bool is_target;		 /* of a change ... */
+	bool has_shard_keys; /* ... for which MySQL has enforced its foreign keys */
+	int lock_level;		 /* the outermost one at which a query has locked rows; 0: none */
 } KlusterUsedTable;
 
 typedef struct KlusterSentChange

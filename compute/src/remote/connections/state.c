@@ -123,6 +123,7 @@ kluster_drop(KlusterConnection *connection)
 	connection->waits = 0;
 	connection->explained = 0;
 	connection->lock_seconds = 0;
+	connection->has_shard_keys = false;
 	kluster_forget_later(connection);
 }
 

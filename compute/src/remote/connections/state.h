@@ -84,6 +84,10 @@ struct KlusterConnection
 	TimestampTz waits_since; /* for a lock in place of the transaction (key_wait.h); 0: it does not */
 	bool given_up;			 /* dropped because the server was replaced, and did not answer */
 
+	/* The foreign keys of MySQL are off for KLUSTER_DATA, except for the texts of users and the tables that they have mapped. */
+	bool wants_shard_keys; /* until the connection is requested for another write */
+	bool has_shard_keys;
+
 	/*
 	 * The operation in progress. The client library suspends it between waits. `waits`: the MYSQL_WAIT_* that
 	 * it needs; 0 if nothing is suspended.

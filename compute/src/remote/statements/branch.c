@@ -22,6 +22,7 @@
 
 #include "base/assertion.h"
 #include "base/quote.h"
+#include "base/settings.h"
 #include "remote/connections/footprint.h"
 #include "remote/connections/deadlock.h"
 #include "remote/connections/level.h"
@@ -127,6 +128,19 @@ append_lock_timeout(KlusterConnection *connection, StringInfo out)
 	connection->lock_seconds = seconds;
 }
 
+/* What a user has set for the session holds for the next text of the user too. */
+static void
+append_key_checks(KlusterConnection *connection, StringInfo out)
+{
+	if (connection->wants_shard_keys && !connection->has_shard_keys)
+		appendStringInfo(out, "SET SESSION foreign_key_checks = (IFNULL(@kluster_checks, %d) = 1); ",
+						 kluster_foreign_key_checks);
+	else if (!connection->wants_shard_keys && connection->has_shard_keys)
+		appendStringInfoString(
+			out, "SET @kluster_checks = @@foreign_key_checks, SESSION foreign_key_checks = 0; ");
+	connection->has_shard_keys = connection->wants_shard_keys;
+}
+
 static void
 append_preamble(KlusterConnection *connection, int level, StringInfo out)
 {
@@ -165,6 +179,7 @@ kluster_with_preamble(KlusterConnection *connection, const char *sql, int level)
 	StringInfoData text;
 
 	initStringInfo(&text);
+	append_key_checks(connection, &text);
 	append_preamble(connection, level, &text);
 	appendStringInfoString(&text, sql);
 	return text.data;

@@ -52,7 +52,7 @@ connection_for(uint32 shard, KlusterAccess access)
 	{
 		kluster_keep_to_primaries();
 		connection->written = connection->holds_locks = true;
-		connection->in_new_tables = false;
+		connection->in_new_tables = connection->wants_shard_keys = false;
 	}
 	return connection;
 }

@@ -1,0 +1,20 @@
+/* table_keys.h: the foreign keys that a change of a table must enforce (constraints/reference_log.h). */
+#ifndef KLUSTER_TABLE_KEYS_H
+#define KLUSTER_TABLE_KEYS_H
+
+#include "postgres.h"
+
+#include "nodes/bitmapset.h"
+
+#include "table/foreign_key_entry.h"
+
+/* The OIDs of the keys that refer to the rows of this table. For a partitioned referencing table there is only one. */
+extern List *kluster_keys_to(Oid relid);
+
+/* The same for the keys by which its rows refer to others. */
+extern List *kluster_keys_from(Oid relid);
+
+/* Does one of these keys have any of the attribute numbers, at the end that belongs to this table? */
+extern bool kluster_has_foreign_key_on(Oid relid, const Bitmapset *columns);
+
+#endif
