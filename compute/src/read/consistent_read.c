@@ -1,9 +1,8 @@
 /*
  * consistent_read.c: decides which query has the snapshots of the shards.
  *
- * A backend has one connection to each shard, so only one query at a time can have them. STABLE functions of this query
- * share them, as they share its snapshot in PostgreSQL. Any other statement must see newer rows and ends them. The
- * query then first starts all scans that it can, and their rows are stored locally.
+ * Only one query at a time can have them. STABLE functions of this query share them, as they share its snapshot in PostgreSQL. They end when another
+ * statement needs their connections (snapshot.h). The query then first starts all scans that it can, and their rows are stored locally.
  */
 #include "postgres.h"
 
@@ -13,14 +12,18 @@
 #include "cluster/advisory/advisory.h"
 #include "read/consistent_read.h"
 #include "read/cursor.h"
+#include "read/deparse.h"
 #include "read/indexes/portions.h"
 #include "read/own_changes.h"
+#include "read/snapshot_rows.h"
+#include "remote/connections/footprint.h"
 #include "remote/connections/state.h"
 #include "remote/replicas/permission.h"
 #include "remote/replicas/route.h"
 #include "remote/statements/meter.h"
 #include "remote/transactions/snapshot.h"
 #include "table/mirrors.h"
+#include "table/table_shape.h"
 
 /* The query that has the snapshots; NULL: none. */
 static EState *owner = NULL;
@@ -77,37 +80,95 @@ has_portions(List *scans)
 	return false;
 }
 
-/*
- * The shards on which the query needs snapshots; NIL if it sends only one statement, or by default uses only one shard and reads no
- * portions.
- */
-static List *
-shards_of(List *scans, bool is_cursor)
+/* The footprint also knows the changes that have named the table in another way. */
+bool
+kluster_is_committed_table(Oid relid, CommandId command)
 {
-	bool is_needed = is_cursor || has_portions(scans);
+	const KlusterTable *table = kluster_table(relid);
+	const KlusterFootprint *footprint =
+		kluster_footprint(kluster_cached_connection(KLUSTER_DATA, kluster_reading_shard(table->shard)));
+	StringInfoData name;
+	ListCell *cell;
+
+	if (footprint->unknown_level != 0 || kluster_is_changed_before(relid, command) ||
+		(footprint->changes != NIL && !kluster_is_managed(relid)))
+		return false;
+	initStringInfo(&name);
+	kluster_append_table(&name, table);
+	foreach(cell, footprint->tables)
+		if (((KlusterUsedTable *) lfirst(cell))->is_target &&
+			strcmp(((KlusterUsedTable *) lfirst(cell))->text, name.data) == 0)
+			return kluster_is_changed_since(relid, command);
+	return true;
+}
+
+static bool
+reads_committed_tables(KlusterScan *scan)
+{
+	ListCell *cell;
+
+	if (scan->knows_own_changes)
+		return !scan->needs_own_changes;
+	scan->knows_own_changes = true;
+	if (!kluster_cached_connection(KLUSTER_DATA, kluster_reading_shard(scan->shard))->written)
+		return true;
+	foreach(cell, scan->relids)
+		scan->needs_own_changes |=
+			!kluster_is_committed_table(lfirst_oid(cell), scan->node->ss.ps.state->es_snapshot->curcid);
+	return !scan->needs_own_changes;
+}
+
+/* The shards on which the query needs snapshots; NIL if they would serve only one statement. By default, they do not keep it from the replica of one shard. */
+static List *
+shards_of(List *scans, bool is_cursor, bool checks_again)
+{
+	List *served = NIL;
 	List *shards = NIL;
 	ListCell *cell;
 
-	if (!is_needed && list_length(scans) == 1 && !((KlusterScan *) linitial(scans))->repeats)
-		return NIL;
 	foreach(cell, scans)
-		shards = list_append_unique_oid(shards, kluster_reading_shard(((KlusterScan *) lfirst(cell))->shard));
-	return is_needed || list_length(shards) > 1 || kluster_consistent_reads == KLUSTER_CONSISTENT_ON ? shards
-																									 : NIL;
+		if (reads_committed_tables(lfirst(cell)))
+		{
+			served = lappend(served, lfirst(cell));
+			shards =
+				list_append_unique_oid(shards, kluster_reading_shard(((KlusterScan *) lfirst(cell))->shard));
+		}
+	if (is_cursor || has_portions(served) || list_length(shards) != 1 || checks_again)
+		return shards;
+	if (list_length(served) == 1 && !((KlusterScan *) linitial(served))->repeats)
+		return NIL;
+	return kluster_consistent_reads == KLUSTER_CONSISTENT_ON || !kluster_may_use_replicas() ? shards : NIL;
 }
 
 static void
 begin_query(EState *estate, bool is_cursor)
 {
 	List *scans = kluster_scans_of(estate);
-	List *shards = shards_of(scans, is_cursor);
+	bool repeats = false;
+	bool checks_again = false;
+	List *shards;
 	ListCell *cell;
 
 	foreach(cell, scans)
-		((KlusterScan *) lfirst(cell))->has_query_begun = true;
-	if (shards != NIL && only_reads(estate->es_plannedstmt) &&
-		kluster_take_statement_snapshots(shards, before_end))
-		become_owner(estate);
+	{
+		KlusterScan *scan = lfirst(cell);
+
+		scan->has_query_begun = true;
+		repeats |= scan->repeats;
+		/* For a row that has changed, PostgreSQL runs the subqueries in its conditions again, with the same snapshot. */
+		checks_again |= scan->candidates != NULL && scan->node->ss.ps.subPlan != NIL;
+	}
+	if ((list_length(scans) == 1 && !repeats && !is_cursor && !has_portions(scans)) ||
+		kluster_needs_newest_rows(estate))
+		return;
+	shards = shards_of(scans, is_cursor, checks_again);
+	if (shards == NIL)
+		return;
+	kluster_take_statement_snapshots(shards,
+									 !only_reads(estate->es_plannedstmt) &&
+										 (repeats || checks_again || has_portions(scans)),
+									 before_end);
+	become_owner(estate);
 }
 
 static bool
@@ -144,13 +205,16 @@ connection_of(KlusterScan *scan, KlusterAccess access)
 	uint32 shard = kluster_reading_shard(scan->shard);
 	KlusterConnection *replica;
 
+	if (kluster_consistent_reads != KLUSTER_CONSISTENT_OFF && !scan->has_query_begun &&
+		!IsolationUsesXactSnapshot() && !shares_snapshots(estate))
+		begin_query(estate, false);
+	if (access == KLUSTER_READ && shares_snapshots(estate) && kluster_snapshot_aside(shard) != NULL &&
+		reads_committed_tables(scan))
+		return kluster_snapshot_aside(shard);
 	/* Scans that lock need the newest rows, and their statements skip those that they have changed. */
 	if (access == KLUSTER_READ && (scan->candidates == NULL || has_committed_candidates(scan)) &&
 		kluster_must_read_outside(scan->relids, estate->es_snapshot->curcid))
 		return kluster_ddl_connection(shard);
-	if (kluster_consistent_reads != KLUSTER_CONSISTENT_OFF && !scan->has_query_begun &&
-		!IsolationUsesXactSnapshot() && !shares_snapshots(estate))
-		begin_query(estate, false);
 	if (access == KLUSTER_READ && shares_snapshots(estate))
 		return kluster_connection_in_snapshot(shard);
 	replica = access == KLUSTER_READ && scan->candidates == NULL ? replica_for(shard) : NULL;
@@ -177,6 +241,7 @@ bool
 kluster_hold_moment(EState *estate)
 {
 	List *scans = kluster_scans_of(estate);
+	bool is_held;
 	ListCell *cell;
 
 	if (scans == NIL || kluster_consistent_reads == KLUSTER_CONSISTENT_OFF || IsolationUsesXactSnapshot() ||
@@ -188,9 +253,13 @@ kluster_hold_moment(EState *estate)
 			return true;
 	if (!((KlusterScan *) linitial(scans))->has_query_begun)
 		begin_query(estate, true);
-	if (owner != estate)
+	is_held = owner == estate;
+	foreach(cell, scans)
+		if (((KlusterScan *) lfirst(cell))->needs_own_changes)
+			is_held = false;
+	if (!is_held)
 		kluster_start_plain_scans(estate);
-	return owner == estate;
+	return is_held;
 }
 
 void

@@ -18,6 +18,9 @@ extern bool kluster_scan_holds_snapshot(KlusterScan *scan);
  */
 extern bool kluster_hold_moment(EState *estate);
 
+/* Does a statement of this command need no change of its transaction to read the table? */
+extern bool kluster_is_committed_table(Oid relid, CommandId command);
+
 /* Call it when a scan has ended. The last one of a query ends its snapshots. */
 extern void kluster_leave_snapshots(KlusterScan *scan);
 

@@ -39,10 +39,13 @@ typedef struct KlusterScan
 	KlusterReliance subqueries; /* ... except for the results of subqueries */
 	bool awaits_reader;			/* of its cursor, on whom its values depend */
 	bool done;
-	bool has_query_begun;			  /* a scan of its query has asked for a connection (consistent_read.h) */
-	bool has_ended;					  /* and will not run again */
-	bool depends;					  /* on values of other rows */
-	bool repeats;					  /* may run again, with other values or the same */
+	bool has_query_begun;	/* a scan of its query has asked for a connection (consistent_read.h) */
+	bool knows_own_changes; /* it is known whether ... */
+	bool
+		needs_own_changes; /* ... it must see changes of its transaction, which no snapshot of a statement has */
+	bool has_ended;		   /* and will not run again */
+	bool depends;		   /* on values of other rows */
+	bool repeats;		   /* may run again, with other values or the same */
 	KlusterCandidates *candidates;	  /* rows that are locked later; NULL: none are */
 	struct KlusterLongOrder *order;	  /* completes the order of the shard; NULL: it is exact */
 	struct KlusterLookups *lookups;	  /* NULL: it sends a statement whenever it runs (joins/lookups.h) */

@@ -40,6 +40,20 @@ kluster_names_ctid(PlannerInfo *root, Index table)
 	return is_named(root, table, SelfItemPointerAttributeNumber);
 }
 
+/* The plan of an UPDATE or DELETE has the ctid anyway (candidates.h). */
+static bool
+change_reads_ctid(const Query *change)
+{
+	Bitmapset *used = NULL;
+	ListCell *cell;
+
+	foreach(cell, change->targetList)
+		if (!lfirst_node(TargetEntry, cell)->resjunk)
+			pull_varattnos(lfirst(cell), change->resultRelation, &used);
+	pull_varattnos((Node *) change->jointree, change->resultRelation, &used);
+	return bms_is_member(SelfItemPointerAttributeNumber - FirstLowInvalidHeapAttributeNumber, used);
+}
+
 /* A view can name a column that the query does not read. A policy can read one that the query does not name. */
 static Bitmapset *
 read_columns(PlannerInfo *root, RelOptInfo *rel)
@@ -49,6 +63,9 @@ read_columns(PlannerInfo *root, RelOptInfo *rel)
 
 	pull_varattnos((Node *) rel->reltarget->exprs, rel->relid, &used);
 	used = bms_int_members(used, kluster_named_columns(root, rel->relid));
+	if (bms_is_member(rel->relid, root->all_result_relids) && kluster_names_ctid(root, rel->relid) &&
+		!root->hasLateralRTEs && !change_reads_ctid(root->parse))
+		used = bms_del_member(used, SelfItemPointerAttributeNumber - FirstLowInvalidHeapAttributeNumber);
 	foreach(cell, rel->baserestrictinfo)
 		pull_varattnos((Node *) lfirst_node(RestrictInfo, cell)->clause, rel->relid, &used);
 	return used;

@@ -6,6 +6,7 @@
 
 #include "base/quote.h"
 #include "base/settings.h"
+#include "read/consistent_read.h"
 #include "read/locking/lock_plan.h"
 #include "read/locking/lock_text.h"
 #include "read/locking/stamps.h"
@@ -167,17 +168,22 @@ kluster_find_together(const List *changes)
 		shards = list_append_unique_oid(shards, kluster_reading_shard(
 													((KlusterSearchedChange *) lfirst(cell))->change.shard));
 	has_snapshots = !IsolationUsesXactSnapshot() && kluster_consistent_reads != KLUSTER_CONSISTENT_OFF &&
-					kluster_take_statement_snapshots(shards, keep_nothing);
+					!((KlusterSearchedChange *) linitial(changes))->search.needs_newest;
+	if (has_snapshots)
+		kluster_take_statement_snapshots(shards, false, keep_nothing);
 	foreach(cell, changes)
 	{
 		KlusterSearchedChange *searched = lfirst(cell);
 
 		searched->together = changes;
 		searched->search.shares_snapshot = has_snapshots;
+		searched->search.needs_own_changes =
+			!kluster_is_committed_table(searched->change.relation, InvalidCommandId);
 		if (searched->locker != NULL)
 			searched->finder = kluster_find_rows(searched->locker, &searched->search);
 	}
-	kluster_end_statement_snapshots();
+	if (has_snapshots)
+		kluster_end_statement_snapshots();
 }
 
 static uint64

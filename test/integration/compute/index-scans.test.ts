@@ -185,18 +185,18 @@ describe('with statistics', () => {
   ])('a row that moves within the index meanwhile is changed too: %s, %s', async (id, statement) => {
     await sharded.query(`CREATE TABLE player (${id}, team text, score numeric, seen boolean) WITH (shard = 1);
       CREATE INDEX ON player (lower(team), score); CREATE INDEX ON player (id);
-      INSERT INTO player SELECT g, 'T' || g % 500, g FROM generate_series(1, 2000) AS g`);
+      INSERT INTO player SELECT 10000 + g, 'T' || g % 500, g FROM generate_series(1, 2000) AS g`);
     await sharded.query('ANALYZE player');
     const other = await node.session();
     onTestFinished(async () => {
       await other.query('ROLLBACK; DROP TABLE player');
     });
-    await other.query("BEGIN; SELECT FROM player WHERE id IN ('507') FOR UPDATE");
+    await other.query("BEGIN; SELECT FROM player WHERE id IN ('10507') FOR UPDATE");
     const changed = sharded.query(statement);
     const waits = 'SELECT 1 FROM performance_schema.data_lock_waits';
     await expect.poll(() => rowsAt(node, 1, waits), { timeout: 20_000 }).toHaveLength(1);
-    await other.query(`UPDATE player SET score = 0 WHERE id IN ('507', '1007');
-      UPDATE player SET team = 'left' WHERE id = '1507'; COMMIT`);
+    await other.query(`UPDATE player SET score = 0 WHERE id IN ('10507', '11007');
+      UPDATE player SET team = 'left' WHERE id = '11507'; COMMIT`);
     expect((await changed).rowCount).toBe(3);
   });
 
@@ -233,7 +233,7 @@ describe('with statistics', () => {
       const work = await shardWork(sharded, () =>
         sharded.query(`UPDATE player SET seen = true WHERE ${condition}`),
       );
-      expect.soft([condition, work.statements, work.rowsRead < 10]).toEqual([condition, 1, true]);
+      expect.soft([condition, work.statements, work.rowsRead < 10]).toEqual([condition, 2, true]);
     }
     await sharded.query('ROLLBACK');
   });

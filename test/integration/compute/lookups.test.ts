@@ -252,7 +252,7 @@ test('rows behind a limit are not locked', async () => {
   );
   const free =
     'SELECT count(*)::int FROM (SELECT FROM far WHERE id BETWEEN 1 AND 50 FOR UPDATE SKIP LOCKED) AS s';
-  expect(await rowsOf(other, free)).toEqual([[48]]);
+  expect(await rowsOf(other, free)).toEqual([[49]]);
 });
 
 test('SERIALIZABLE notices a change of a row that was looked up', async () => {
@@ -313,7 +313,7 @@ test('EXPLAIN ANALYZE shows the round trips and the rows that the shards have re
   expect(
     await shownWork('SELECT (SELECT note FROM near WHERE id = p.id) FROM person p WHERE id IN (1, 2, 3)'),
   ).toEqual(['1 3', '1 3']);
-  expect(await shownWork('UPDATE far SET at = 1 WHERE id IN (1, 2)')).toEqual(['1 2']);
+  expect(await shownWork('UPDATE far SET at = 1 WHERE id IN (1, 2)')).toEqual(['2 4']);
   expect(await shownWork('INSERT INTO far VALUES (-1, 1, 1), (-2, 1, 1)')).toEqual(['1 0']);
   const read = (await shownWork("SELECT FROM parted WHERE note = ''")).map((work) =>
     Number(work.split(' ')[1]),

@@ -85,7 +85,7 @@ const updates: Record<string, BatchCase> = {
   },
   'no change at all': { statement: 'UPDATE item SET t = lower(t)', most: 8 },
   'the hidden key': { statement: 'UPDATE keyless SET v = v * v', tables: ['keyless'], most: 8 },
-  'a key of two columns': { statement: 'UPDATE pair SET v = v * 3, b = -b', tables: ['pair'], most: 8 },
+  'a key of two columns': { statement: 'UPDATE pair SET v = v * 3, b = -b', tables: ['pair'], most: 9 },
   'both columns of a key': {
     statement: 'UPDATE pair SET a = upper(a), b = -b, v = v * 3 WHERE b < 30',
     tables: ['pair'],

@@ -18,7 +18,7 @@ export const refusals: readonly (readonly [string, string])[] = [
   ['DELETE FROM refused WHERE ctid IN (SELECT ctid FROM refused LIMIT 1)', 'system column "ctid"'],
   ['UPDATE refused SET n = 3 RETURNING xmax = 0', 'system column "xmax"'],
   ['INSERT INTO refused_parts VALUES (2, 1) RETURNING ctid', 'system column "ctid"'],
-  ['SELECT xmin FROM refused_parts', 'system column "xmin"'],
+  ['SELECT age(xmin) FROM refused_parts', 'system column "xmin"'],
   ["SELECT currtid2('refused', '(0,1)')", 'currtid2() is not supported'],
   ['CREATE PUBLICATION changes FOR TABLE refused', 'tables on shards cannot be published'],
   [

@@ -7,6 +7,7 @@
 #include "remote/connection.h"
 #include "remote/connections/level.h"
 #include "remote/transactions/isolation.h"
+#include "remote/transactions/snapshot.h"
 
 struct KlusterFinder
 {
@@ -36,6 +37,7 @@ kluster_find_rows(KlusterRowLocker *locker, const KlusterRowSearch *search)
 	KlusterFinder *finder = palloc0(sizeof(KlusterFinder));
 	KlusterConnection *connection = search->shares_snapshot ? kluster_connection_in_snapshot(locker->shard)
 															: kluster_connection(locker->shard, KLUSTER_READ);
+	KlusterConnection *aside = search->shares_snapshot ? kluster_snapshot_aside(locker->shard) : NULL;
 	const char *sql =
 		psprintf("SELECT %s, %s%s%s FROM %s AS %s WHERE (%s)", kluster_identity_fields(locker),
 				 search->keeps_keys == NULL ? "1" : search->keeps_keys, locker->fields == NULL ? "" : ", ",
@@ -54,7 +56,12 @@ kluster_find_rows(KlusterRowLocker *locker, const KlusterRowSearch *search)
 		kluster_require_table_in_snapshot(locker->relid, locker->shard);
 		kluster_before_read(&(KlusterRead){locker->shard, sql, locker->relid, true});
 	}
-	finder->results = list_make1(kluster_query_start(connection, sql, kluster_writing_level()));
+	if (aside == NULL || search->needs_own_changes)
+		finder->results = list_make1(kluster_query_start(connection, sql, kluster_writing_level()));
+	if (aside != NULL)
+		finder->results = lappend(finder->results, kluster_query_start(aside, sql, kluster_writing_level()));
+	if (list_length(finder->results) > 1)
+		finder->seen = kluster_make_digests();
 	return finder;
 }
 

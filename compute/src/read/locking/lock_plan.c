@@ -51,6 +51,12 @@ kluster_scan_lock_clause(PlannerInfo *root, RelOptInfo *rel)
 			   : NULL;
 }
 
+static bool
+changes_meanwhile(const PlannerInfo *root)
+{
+	return root->parse->hasModifyingCTE || kluster_calls_volatile(root);
+}
+
 static void
 pull_column(int column, Bitmapset **columns)
 {
@@ -68,8 +74,10 @@ kluster_pull_lock_columns(PlannerInfo *root, const KlusterSelect *select, Bitmap
 		pull_column(key, columns);
 	pull_column(SelfItemPointerAttributeNumber, columns);
 	pull_column(KLUSTER_BIRTH_ATTRIBUTE, columns);
-	/* Without stamps, only the values tell whether the row has changed. */
-	pull_column(kluster_rel(rel)->table->has_stamps ? KLUSTER_VERSION_ATTRIBUTE : InvalidAttrNumber, columns);
+	pull_column(KLUSTER_VERSION_ATTRIBUTE, columns);
+	/* Then only the values tell whether the row has changed: all changes of a transaction have the same version. */
+	if (!kluster_rel(rel)->table->has_stamps || kluster_plans_cursor || changes_meanwhile(root))
+		pull_column(InvalidAttrNumber, columns);
 }
 
 bool
@@ -116,7 +124,7 @@ flags_of(PlannerInfo *root, const KlusterSelect *select, const KlusterRoute *rou
 	RelOptInfo *rel = select->from;
 	int flags = bms_is_member(rel->relid, root->all_result_relids) ? KLUSTER_LOCKS_FOR_CHANGE : 0;
 
-	if (root->parse->hasModifyingCTE || kluster_calls_volatile(root))
+	if (changes_meanwhile(root))
 		flags |= KLUSTER_LOCKS_IN_TURN;
 	if (root->parse->sortClause != NIL)
 		flags |= KLUSTER_LOCKS_IN_ORDER;

@@ -95,8 +95,9 @@ typedef struct KlusterRowSearch
 	const char *condition;
 	const char
 		*keeps_keys; /* a condition that the statement leaves the keys of a row alone; NULL: it always does */
-	bool needs_newest;	  /* rows, and not those of the transaction's snapshot */
-	bool shares_snapshot; /* of the statement (snapshot.h) */
+	bool needs_newest;		/* rows, and not those of the transaction's snapshot */
+	bool shares_snapshot;	/* of the statement (snapshot.h) ... */
+	bool needs_own_changes; /* ... which lacks these. Rows may then be found that only matched before them */
 } KlusterRowSearch;
 
 /* Does not wait for the answer. */

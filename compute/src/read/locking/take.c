@@ -27,6 +27,7 @@ typedef struct Request
 {
 	KlusterRowLocker *locker;
 	const List *rows;
+	LockWaitPolicy policy;
 	List *exclusive; /* those whose entries it locks with their rows */
 	bool
 		may_retreat; /* the branch has no other locks, so it can give these back instead of waiting for an entry */
@@ -51,7 +52,7 @@ entry_text(const Request *request)
 	if (request->exclusive == NIL)
 		return "1";
 	text = kluster_entry_lock_text(locker, locker->alias, LCS_FORUPDATE,
-								   request->may_retreat ? LockWaitSkip : locker->policy);
+								   request->may_retreat ? LockWaitSkip : request->policy);
 	if (list_length(request->exclusive) == list_length(request->rows))
 		return text;
 	return psprintf("IF(%s, %s, 1)", kluster_found_condition(locker, request->exclusive, KLUSTER_BY_KEY),
@@ -88,7 +89,7 @@ text_of(const Request *request)
 {
 	const KlusterRowLocker *locker = request->locker;
 	bool locks_rows = !kluster_locks_only_keys(locker);
-	bool needs_both_or_none = locker->policy == LockWaitSkip && request->exclusive != NIL;
+	bool needs_both_or_none = request->policy == LockWaitSkip && request->exclusive != NIL;
 	StringInfoData sql;
 
 	initStringInfo(&sql);
@@ -106,7 +107,7 @@ text_of(const Request *request)
 	if (needs_both_or_none)
 		appendStringInfo(&sql, " AND %s", entry_text(request));
 	if (locks_rows)
-		appendStringInfoString(&sql, kluster_lock_clause(locker->strength, locker->policy));
+		appendStringInfoString(&sql, kluster_lock_clause(locker->strength, request->policy));
 	return sql.data;
 }
 
@@ -193,10 +194,21 @@ send_request(const Request *request, KlusterConnection *connection)
 	return has_entries;
 }
 
+/* It saves the question for sharers. Several rows would be locked out of their order. */
+static bool
+locks_at_once(Request request, KlusterConnection *connection)
+{
+	if (list_length(request.rows) > 1 || IsolationUsesXactSnapshot())
+		return false;
+	request.policy = LockWaitSkip;
+	(void) send_request(&request, connection);
+	return ((const KlusterFoundRow *) linitial(request.rows))->outcome == KLUSTER_LOCKED;
+}
+
 static void
 lock_by_keys(KlusterRowLocker *locker, const List *rows)
 {
-	Request request = {locker, rows};
+	Request request = {locker, rows, locker->policy};
 	const ListCell *cell;
 
 	foreach(cell, locker->table->has_key_lock ? rows : NIL)
@@ -211,6 +223,8 @@ lock_by_keys(KlusterRowLocker *locker, const List *rows)
 
 		request.may_retreat =
 			may_wait_for_entry && is_first && !IsolationUsesXactSnapshot() && retreats < MOST_RETREATS;
+		if (may_wait_for_entry && !is_first && locks_at_once(request, connection))
+			return;
 		if (may_wait_for_entry && (!request.may_retreat || retreats > 0))
 			kluster_await_key_sharers(locker, request.exclusive);
 		if (send_request(&request, connection) || !request.may_retreat)

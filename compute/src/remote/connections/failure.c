@@ -175,8 +175,7 @@ is_moving(KlusterConnection *connection, const char *message)
 	int level = connection->reply_level;
 	bool found;
 
-	if ((connection->key.purpose != KLUSTER_DATA && connection->key.purpose != KLUSTER_REPLICA) ||
-		connection->in_reply || strstr(message, "_$$_") == NULL)
+	if (!kluster_serves_client(connection) || connection->in_reply || strstr(message, "_$$_") == NULL)
 		return false;
 	initStringInfo(&sql);
 	appendStringInfoString(&sql, "SELECT 1 INTO @moving FROM information_schema.TABLES"

@@ -88,8 +88,7 @@ kluster_fence_text(uint32 comp_id, uint64 fence)
 static bool
 leads_to_shard(const KlusterConnection *connection)
 {
-	return connection->key.purpose == KLUSTER_DATA || connection->key.purpose == KLUSTER_DDL ||
-		   connection->key.purpose == KLUSTER_REPLICA;
+	return kluster_serves_client(connection) || connection->key.purpose == KLUSTER_DDL;
 }
 
 char *

@@ -77,7 +77,9 @@ kluster_assert_state(const KlusterConnection *connection)
 	if (connection->mysql == NULL)
 		KLUSTER_ASSERT(!connection->in_reply && connection->rows == NULL && connection->running == NULL);
 	if (connection->active)
-		KLUSTER_ASSERT(connection->key.purpose == KLUSTER_DATA && connection->level >= 1);
+		KLUSTER_ASSERT((connection->key.purpose == KLUSTER_DATA ||
+						(connection->key.purpose == KLUSTER_SNAPSHOT && !connection->written)) &&
+					   connection->level >= 1);
 	else
 		KLUSTER_ASSERT(!connection->begun && !connection->written && !connection->has_snapshot);
 	if (connection->begun)

@@ -14,6 +14,7 @@
 typedef enum KlusterPurpose
 {
 	KLUSTER_DATA,	  /* a shard, under the transaction of this backend */
+	KLUSTER_SNAPSHOT, /* a shard, for the snapshot of a statement beside that transaction (snapshot.h) */
 	KLUSTER_DDL,	  /* a shard, each statement on its own */
 	KLUSTER_REPLICA,  /* a shard, for reads that a replica may serve (replicas/route.h) */
 	KLUSTER_METADATA, /* the metadata server */
@@ -154,6 +155,14 @@ struct KlusterConnection
 	char xid[KLUSTER_XID_ROOM];
 	KlusterFootprint *footprint; /* NULL: none yet */
 };
+
+/* Does it read the rows for the statements of the client? */
+static inline bool
+kluster_serves_client(const KlusterConnection *connection)
+{
+	return connection->key.purpose == KLUSTER_DATA || connection->key.purpose == KLUSTER_SNAPSHOT ||
+		   connection->key.purpose == KLUSTER_REPLICA;
+}
 
 /* The only connection of this backend for this purpose and shard. It may be closed. */
 extern KlusterConnection *kluster_cached_connection(KlusterPurpose purpose, uint32 shard);

@@ -84,7 +84,8 @@ name_branch(KlusterConnection *connection)
 	if (current.name[0] == '\0')
 		kluster_name_transaction(&current);
 	kluster_show_transaction(current.name);
-	strlcpy(connection->xid, current.name, sizeof(connection->xid));
+	strlcpy(connection->xid, connection->key.purpose == KLUSTER_SNAPSHOT ? "s" : "", sizeof(connection->xid));
+	strlcat(connection->xid, current.name, sizeof(connection->xid));
 }
 
 /* The isolation level to set; NULL for the session's default, READ COMMITTED (connect.c). */

@@ -123,8 +123,7 @@ prepare_repetition(KlusterConnection *connection, bool first, TimestampTz *since
 		kluster_make_ready(connection);
 		return true;
 	}
-	if ((connection->key.purpose != KLUSTER_DATA && connection->key.purpose != KLUSTER_REPLICA) ||
-		(connection->gives_way && !gives_way(connection, first)))
+	if (!kluster_serves_client(connection) || (connection->gives_way && !gives_way(connection, first)))
 		return false;
 	if (kluster_repeat_inserts(connection, since))
 		return true;

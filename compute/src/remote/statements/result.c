@@ -111,8 +111,7 @@ kluster_start_result(KlusterConnection *connection, const char *sql, int level)
 	result->forget.func = forget_result;
 	result->forget.arg = result;
 	MemoryContextRegisterResetCallback(context, &result->forget);
-	result->first = (connection->key.purpose == KLUSTER_DATA || connection->key.purpose == KLUSTER_REPLICA) &&
-					!connection->begun;
+	result->first = kluster_serves_client(connection) && !connection->begun;
 	result->sql = MemoryContextStrdup(context, sql);
 	result->level = level;
 	send_query(result);

@@ -115,7 +115,7 @@ kluster_note_session_statement(KlusterConnection *connection)
 {
 	KlusterReadingState *reading = &connection->reading;
 
-	if (connection->key.purpose != KLUSTER_DATA && connection->key.purpose != KLUSTER_REPLICA)
+	if (!kluster_serves_client(connection))
 		return;
 	follow_session(connection);
 	if (phase != COUNTING)

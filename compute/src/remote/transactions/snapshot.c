@@ -55,6 +55,7 @@
 
 typedef struct Taking
 {
+	KlusterPurpose purpose;
 	List *needed;
 	List *optional;
 	List *connections;
@@ -69,6 +70,7 @@ typedef struct Taking
 
 /* Set while a statement has snapshots. */
 static void (*statement_ends)(void) = NULL;
+static bool are_aside = false;
 
 static void
 turn_to(Taking *taking, uint32 server)
@@ -298,7 +300,7 @@ try_without_gate(Taking *taking)
 static void
 add_connection(Taking *taking, uint32 shard, int patience)
 {
-	KlusterConnection *connection = kluster_cached_connection(KLUSTER_DATA, shard);
+	KlusterConnection *connection = kluster_cached_connection(taking->purpose, shard);
 
 	turn_to(taking, shard);
 	taking->connections = lappend(taking->connections, connection);
@@ -391,9 +393,9 @@ attempt(Taking *taking)
 }
 
 static void
-keep_earlier_rows(KlusterConnection *connection, void *argument)
+keep_earlier_rows(KlusterConnection *connection, void *purpose)
 {
-	if (connection->key.purpose == KLUSTER_DATA)
+	if (connection->key.purpose == *(KlusterPurpose *) purpose)
 		kluster_keep_rows(connection);
 }
 
@@ -409,8 +411,8 @@ raise_timeout(const Taking *taking)
 					errhint("Check the cluster with `kluster status`.")));
 }
 
-bool
-kluster_take_snapshots(List *needed, List *optional)
+static bool
+take(KlusterPurpose purpose, List *needed, List *optional)
 {
 	MemoryContext context =
 		AllocSetContextCreate(CurrentMemoryContext, "kluster snapshots", ALLOCSET_SMALL_SIZES);
@@ -420,7 +422,8 @@ kluster_take_snapshots(List *needed, List *optional)
 	ListCell *cell;
 
 	/* Now, because this can take long, and because a failed attempt closes the connections. */
-	kluster_each_connection(keep_earlier_rows, NULL);
+	kluster_each_connection(keep_earlier_rows, &purpose);
+	taking->purpose = purpose;
 	taking->needed = needed;
 	taking->has_gate = !kluster_is_silent(KLUSTER_METADATA_SERVER);
 	taking->begun_at = GetCurrentTimestamp();
@@ -445,18 +448,43 @@ kluster_take_snapshots(List *needed, List *optional)
 }
 
 bool
-kluster_take_statement_snapshots(List *shards, void (*before_end)(void))
+kluster_take_snapshots(List *needed, List *optional)
+{
+	return take(KLUSTER_DATA, needed, optional);
+}
+
+void
+kluster_take_statement_snapshots(List *shards, bool must_outlast_writes, void (*before_end)(void))
 {
 	ListCell *cell;
 
 	kluster_end_statement_snapshots();
+	are_aside = must_outlast_writes;
 	foreach(cell, shards)
-		if (kluster_cached_connection(KLUSTER_DATA, lfirst_oid(cell))->active)
-			return false;
+		are_aside |= kluster_cached_connection(KLUSTER_DATA, lfirst_oid(cell))->active;
 	/* Set first: snapshots that an error leaves must not serve the next statement. */
 	statement_ends = before_end;
-	(void) kluster_take_snapshots(shards, NIL);
-	return true;
+	/* A single one begins with the first message. */
+	if (list_length(shards) == 1)
+		kluster_activate_with_snapshot(
+			kluster_cached_connection(are_aside ? KLUSTER_SNAPSHOT : KLUSTER_DATA, linitial_oid(shards)));
+	else
+		(void) take(are_aside ? KLUSTER_SNAPSHOT : KLUSTER_DATA, shards, NIL);
+}
+
+bool
+kluster_has_snapshots_aside(void)
+{
+	return statement_ends != NULL && are_aside;
+}
+
+KlusterConnection *
+kluster_snapshot_aside(uint32 shard)
+{
+	KlusterConnection *connection = kluster_cached_connection(KLUSTER_SNAPSHOT, shard);
+
+	return kluster_has_snapshots_aside() && connection->has_snapshot ? kluster_reach(KLUSTER_SNAPSHOT, shard)
+																	 : NULL;
 }
 
 void

@@ -22,10 +22,18 @@ extern void kluster_end_snapshots(void);
 extern void kluster_give_up_snapshots(void);
 
 /*
- * Takes snapshots on the shards for one statement in READ COMMITTED. Returns false if the transaction
- * has written or locked rows there, because it must see its own changes. `before_end` is called before the snapshots end.
+ * Takes snapshots on the shards for one statement in READ COMMITTED. `before_end` is called before they end.
+ *
+ * A branch that writes or locks rows has a new snapshot for each of its statements. So beside one, they are taken aside, on connections of their own, which do
+ * not show the changes of this transaction. Otherwise they end with the next request for a connection.
  */
-extern bool kluster_take_statement_snapshots(List *shards, void (*before_end)(void));
+extern void
+kluster_take_statement_snapshots(List *shards, bool must_outlast_writes, void (*before_end)(void));
+
+extern bool kluster_has_snapshots_aside(void);
+
+/* NULL if the shard has none. */
+extern struct KlusterConnection *kluster_snapshot_aside(uint32 shard);
 
 /* Ends the snapshots of a statement, if there are any. Rows that scans still expect are stored locally. */
 extern void kluster_end_statement_snapshots(void);

@@ -60,7 +60,8 @@ connection_for(uint32 shard, KlusterAccess access)
 KlusterConnection *
 kluster_connection(uint32 shard, KlusterAccess access)
 {
-	kluster_end_statement_snapshots();
+	if (!kluster_has_snapshots_aside())
+		kluster_end_statement_snapshots();
 	return connection_for(shard, access);
 }
 
@@ -76,7 +77,8 @@ kluster_connection_for_new_table(uint32 shard, KlusterAccess access)
 	KlusterConnection *connection;
 	bool before;
 
-	kluster_end_statement_snapshots();
+	if (!kluster_has_snapshots_aside())
+		kluster_end_statement_snapshots();
 	connection = kluster_reach(KLUSTER_DATA, shard);
 	before = !connection->active || connection->in_new_tables;
 	connection = connection_for(shard, access);
