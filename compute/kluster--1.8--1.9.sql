@@ -29,10 +29,10 @@ CREATE FUNCTION kluster.shown_address(classid oid, objid oid, objsubid integer,
 	AS 'MODULE_PATHNAME', 'kluster_shown_address' LANGUAGE C STRICT STABLE PARALLEL SAFE;
 CREATE FUNCTION kluster.shown_object(type text, object_names text[], object_args text[],
 	OUT classid oid, OUT objid oid, OUT objsubid integer)
-	AS 'MODULE_PATHNAME', 'kluster_shown_object' LANGUAGE C STRICT STABLE PARALLEL SAFE;
+	AS 'MODULE_PATHNAME', 'kluster_object_address' LANGUAGE C STRICT STABLE;
 GRANT EXECUTE ON FUNCTION kluster.shown_address(oid, oid, integer), kluster.shown_object(text, text[], text[]) TO PUBLIC;
 COMMENT ON FUNCTION kluster.shown_address(oid, oid, integer) IS 'What queries call for pg_identify_object_as_address(): a sharded table is a table.';
-COMMENT ON FUNCTION kluster.shown_object(text, text[], text[]) IS 'What queries call for pg_get_object_address(): a sharded table is a table.';
+COMMENT ON FUNCTION kluster.shown_object(text, text[], text[]) IS 'What queries call for pg_get_object_address(): a sharded table is a table, and large objects are on the shards.';
 
 CREATE FUNCTION kluster.shown_description(classid oid, objid oid, objsubid integer) RETURNS text
 	AS 'MODULE_PATHNAME', 'kluster_shown_description' LANGUAGE C STRICT STABLE PARALLEL SAFE;
@@ -90,6 +90,8 @@ ALTER FUNCTION pg_catalog.obj_description(oid) SUPPORT kluster.description_suppo
 ALTER FUNCTION pg_catalog.obj_description(oid, name) SUPPORT kluster.description_support;
 ALTER FUNCTION pg_catalog.pg_describe_object(oid, oid, integer) SUPPORT kluster.description_support;
 ALTER FUNCTION kluster.shown_description(oid, oid, integer) SUPPORT kluster.description_support;
+CREATE FUNCTION kluster.large_object_is_left_over(oid) RETURNS boolean
+	AS 'MODULE_PATHNAME', 'kluster_is_object_left_over' LANGUAGE C STRICT STABLE COST 100;
 CREATE FUNCTION kluster.large_object_acl(rights text) RETURNS aclitem[]
 	AS 'MODULE_PATHNAME', 'kluster_large_object_acl' LANGUAGE C STRICT STABLE;
 

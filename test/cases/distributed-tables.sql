@@ -89,3 +89,13 @@ alter table only seat add constraint seat_pkey primary key (id)
 insert into seat values (1, 1)
 insert into seat values (1, 2)
 select count(*) from seat
+
+-- case: later-script-on-restored-table
+create table t(id int not null, n int)
+select set_config('search_path', '', false); set check_function_bodies = false; set row_security = off
+K: drop table public.t
+K: create table public.t(id int not null, n int) partition by hash (id); create table public.t_p0(id int not null, n int); create table public.t_p1(id int not null, n int); alter table only public.t attach partition public.t_p0 for values with (modulus 2, remainder 0) /* kluster: generated */; alter table only public.t attach partition public.t_p1 for values with (modulus 2, remainder 1) /* kluster: generated */;
+B: select set_config('search_path', '', false); set check_function_bodies = false; set row_security = off
+B: alter table only public.t add constraint once unique (id)
+insert into public.t values (1, 1), (1, 2)
+select count(*) from public.t

@@ -34,7 +34,7 @@ object_or_note(Oid id)
 {
 	KlusterObject *local = kluster_local_object(id);
 
-	return local != NULL ? local : kluster_stored_object(id, false);
+	return local != NULL && !kluster_has_receipt(id) ? local : kluster_stored_object(id, false);
 }
 
 KlusterObject *

@@ -20,6 +20,10 @@
 #define KLUSTER_OBJECT_IDS_NAME "large_object_ids"
 #define KLUSTER_OBJECT_IDS "kluster." KLUSTER_OBJECT_IDS_NAME
 
+/* A snapshot from before the first object cannot read the tables, and need not. */
+#define KLUSTER_SEES_OBJECT_TABLES \
+	"EXISTS (SELECT FROM pg_sequence WHERE seqrelid = '" KLUSTER_OBJECT_IDS "'::regclass)"
+
 /* False where PostgreSQL keeps them itself: outside of a cluster, with kluster.local_ddl, and for entries of the log. */
 extern bool kluster_shares_objects(void);
 

@@ -9,6 +9,7 @@
 #include "catalog/pg_largeobject_metadata.h"
 #include "catalog/pg_type.h"
 #include "large_objects/first_object.h"
+#include "funcapi.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "nodes/pathnodes.h"
@@ -18,6 +19,7 @@
 #include "parser/parsetree.h"
 #include "storage/large_object.h"
 #include "tcop/tcopprot.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
@@ -30,13 +32,13 @@
 #include "large_objects/object_rights.h"
 #include "large_objects/object_tables.h"
 #include "large_objects/shown_objects.h"
+#include "large_objects/takeover.h"
 #include "table/dump.h"
-
-/* A snapshot from before the first object cannot read the tables, and need not. */
-#define HAS_TABLES "EXISTS (SELECT FROM pg_sequence WHERE seqrelid = '" KLUSTER_OBJECT_IDS "'::regclass)"
+#include "table/shown/shown_object.h"
 
 PG_FUNCTION_INFO_V1(kluster_description_support);
 PG_FUNCTION_INFO_V1(kluster_has_object_privilege);
+PG_FUNCTION_INFO_V1(kluster_object_address);
 
 static bool
 names_objects(const char *text)
@@ -51,20 +53,26 @@ shown_rows(Oid catalog, const char *source)
 {
 	if (catalog == LargeObjectMetadataRelationId)
 		return "SELECT id, kluster.large_object_owner(rights), kluster.large_object_acl(rights) FROM " KLUSTER_OBJECTS
-			   " WHERE rights IS NOT NULL AND " HAS_TABLES;
+			   " WHERE rights IS NOT NULL AND " KLUSTER_SEES_OBJECT_TABLES;
 	if (catalog == LargeObjectRelationId)
-		return "SELECT * FROM " KLUSTER_OBJECT_PAGES;
+		return "SELECT * FROM " KLUSTER_OBJECT_PAGES " WHERE id <> " KLUSTER_RECEIPTS;
 	if (catalog == DescriptionRelationId &&
 		(kluster_is_dump() || names_objects(source) || names_objects(debug_query_string)))
 		return "SELECT id, 'pg_largeobject'::regclass::oid, 0, comment COLLATE \"C\" FROM " KLUSTER_OBJECTS
-			   " WHERE rights IS NOT NULL AND comment IS NOT NULL AND " HAS_TABLES;
+			   " WHERE rights IS NOT NULL AND comment IS NOT NULL AND " KLUSTER_SEES_OBJECT_TABLES;
 	return NULL;
 }
 
 static Query *
 all_rows(Oid catalog, const char *shown)
 {
-	char *sql = psprintf("SELECT * FROM ONLY %s UNION ALL %s", get_rel_name(catalog), shown);
+	const char *id = catalog == DescriptionRelationId
+						 ? "CASE WHEN classoid = 'pg_largeobject'::regclass THEN objoid END"
+					 : catalog == LargeObjectRelationId ? "loid"
+														: "oid";
+	char *sql =
+		psprintf("SELECT * FROM ONLY %s WHERE kluster.large_object_is_left_over(%s) IS NOT TRUE UNION ALL %s",
+				 get_rel_name(catalog), id, shown);
 	KlusterElevation elevation = kluster_elevate();
 	ParseState *state = make_parsestate(NULL);
 	Query *query;
@@ -254,4 +262,26 @@ kluster_has_object_privilege(PG_FUNCTION_ARGS)
 	if (object == NULL)
 		PG_RETURN_NULL();
 	PG_RETURN_BOOL(lo_compat_privileges || kluster_rights_allow(object->rights, role, privileges));
+}
+
+/* pg_get_object_address(). PostgreSQL reports wrong arguments and missing objects. */
+Datum
+kluster_object_address(PG_FUNCTION_ARGS)
+{
+	Datum address[] = {ObjectIdGetDatum(LargeObjectRelationId), 0, Int32GetDatum(0)};
+	bool nulls[lengthof(address)] = {false};
+	Datum *names;
+	bool *missing;
+	int count;
+	TupleDesc columns;
+
+	deconstruct_array(PG_GETARG_ARRAYTYPE_P(1), TEXTOID, -1, false, TYPALIGN_INT, &names, &missing, &count);
+	if (strcmp(TextDatumGetCString(PG_GETARG_DATUM(0)), "large object") != 0 || count != 1 || missing[0] ||
+		array_contains_nulls(PG_GETARG_ARRAYTYPE_P(2)) || !kluster_shares_objects())
+		return kluster_shown_object(fcinfo);
+	address[1] = DirectFunctionCall1(oidin, CStringGetDatum(TextDatumGetCString(names[0])));
+	if (kluster_find_object(DatumGetObjectId(address[1])) == NULL)
+		return kluster_shown_object(fcinfo);
+	(void) get_call_result_type(fcinfo, NULL, &columns);
+	return HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(columns), address, nulls));
 }

@@ -74,7 +74,6 @@ copy_object(const KlusterObject *object, Oid id)
 	return copy.id;
 }
 
-/* Also the case after a crash between the commits of the shards and of PostgreSQL. */
 static bool
 are_equal(const KlusterObject *local, const KlusterObject *stored)
 {
@@ -102,6 +101,50 @@ separate(const KlusterObject *local, const KlusterObject *stored)
 			(errmsg("large object %u is ambiguous", note.id), errdetail_internal("%s", note.comment)));
 }
 
+/* A literal for this node. One row has the receipts of all nodes for an OID. */
+static char *
+own_receipt(void)
+{
+	return psprintf("'(%u)'::bytea", kluster_topology()->comp_id);
+}
+
+/* Returns false if it exists. Unlike a read, this waits for a transaction that a crash has left prepared. */
+static bool
+add_receipt(Oid id)
+{
+	return kluster_object_rows(
+			   psprintf("INSERT INTO " KLUSTER_OBJECT_PAGES " AS former VALUES (" KLUSTER_RECEIPTS ", %d, %s)"
+						" ON CONFLICT (id, page) DO UPDATE SET bytes = former.bytes || excluded.bytes"
+						" WHERE position(excluded.bytes IN former.bytes) = 0 RETURNING page",
+						(int32) id, own_receipt()),
+			   NULL) != NIL;
+}
+
+bool
+kluster_has_receipt(Oid id)
+{
+	return kluster_shares_objects() && kluster_has_object_tables() &&
+		   kluster_object_number(psprintf("SELECT position(%s IN bytes) FROM " KLUSTER_OBJECT_PAGES
+										  " WHERE id = " KLUSTER_RECEIPTS
+										  " AND page = %d AND " KLUSTER_SEES_OBJECT_TABLES,
+										  own_receipt(), (int32) id)) > 0;
+}
+
+PG_FUNCTION_INFO_V1(kluster_is_object_left_over);
+
+/* False for an object that is taken over during the calling statement, which may not see the copy. */
+Datum
+kluster_is_object_left_over(PG_FUNCTION_ARGS)
+{
+	Oid id = PG_GETARG_OID(0);
+
+	if (!kluster_has_receipt(id))
+		PG_RETURN_BOOL(false);
+	LockDatabaseObject(LargeObjectRelationId, id, 0, AccessShareLock);
+	UnlockDatabaseObject(LargeObjectRelationId, id, 0, AccessShareLock);
+	PG_RETURN_BOOL(LargeObjectExists(id));
+}
+
 void
 kluster_take_object_over(Oid id)
 {
@@ -114,8 +157,9 @@ kluster_take_object_over(Oid id)
 	LockDatabaseObject(LargeObjectRelationId, id, 0, AccessExclusiveLock);
 	if ((local = kluster_local_object(id)) == NULL)
 		return;
-	while (stored == NULL && !OidIsValid(copy_object(local, id)))
-		stored = kluster_stored_object(id, true);
+	if (add_receipt(id))
+		while (stored == NULL && !OidIsValid(copy_object(local, id)))
+			stored = kluster_stored_object(id, true);
 	if (stored != NULL && !are_equal(local, stored))
 		separate(local, stored);
 	kluster_drop_local_object(id);

@@ -5,11 +5,19 @@
  *
  * Two compute nodes may have given one OID to different objects. Nobody can tell which of them a row means. So each gets a new OID,
  * and the former one gives an error that names them.
+ *
+ * The shards commit before PostgreSQL, so a crash can leave an object in the catalogs whose copy is changed or unlinked. A receipt,
+ * which is committed with the copy, tells that it no longer counts.
  */
 #ifndef KLUSTER_TAKEOVER_H
 #define KLUSTER_TAKEOVER_H
 
 #include "postgres.h"
+
+/* Receipts are the pages of this OID, which no object has. The number of the page is the OID of the object. */
+#define KLUSTER_RECEIPTS "'0'"
+
+extern bool kluster_has_receipt(Oid id);
 
 /* Has no effect if the catalogs do not have the object. */
 extern void kluster_take_object_over(Oid id);

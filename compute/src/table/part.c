@@ -17,7 +17,6 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
-#include "table/dump.h"
 #include "table/part.h"
 
 /* The beginning of the application_name. */
@@ -34,9 +33,8 @@ kluster_mark_as_part(Oid table, Oid partition)
 	recordDependencyOn(&part, &whole, DEPENDENCY_AUTO);
 }
 
-/* InvalidOid unless the relation has at least so many marks. */
-static Oid
-marked_table(Oid relid, int marks)
+Oid
+kluster_table_of_part(Oid relid)
 {
 	Relation catalog;
 	ScanKeyData keys[2];
@@ -64,13 +62,7 @@ marked_table(Oid relid, int marks)
 	}
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
-	return count > marks ? table : InvalidOid;
-}
-
-Oid
-kluster_table_of_part(Oid relid)
-{
-	return marked_table(relid, 1);
+	return count > 1 ? table : InvalidOid;
 }
 
 bool
@@ -111,24 +103,6 @@ kluster_is_distributed(Oid relid)
 
 	foreach(cell, hash_partitions(relid))
 		if (kluster_table_of_part(lfirst_oid(cell)) == relid)
-			return true;
-	return false;
-}
-
-void
-kluster_mark_as_loaded_part(Oid table, Oid partition)
-{
-	kluster_mark_as_part(table, partition);
-	kluster_mark_as_part(table, partition);
-}
-
-bool
-kluster_is_being_loaded(Oid relid)
-{
-	ListCell *cell;
-
-	foreach(cell, kluster_restores_dump() ? hash_partitions(relid) : NIL)
-		if (marked_table(lfirst_oid(cell), 2) == relid)
 			return true;
 	return false;
 }

@@ -5,7 +5,7 @@
  * PostgreSQL.
  *
  * The mark of a part is a second dependency on the table, beside the one that every partition has. PostgreSQL removes both when the
- * partition is detached, and writes neither into a dump. There a comment is the mark (dump.h), and a part that was loaded with it has a third dependency.
+ * partition is detached, and writes neither into a dump. There a comment is the mark (dump.h).
  */
 #ifndef KLUSTER_PART_H
 #define KLUSTER_PART_H
@@ -24,11 +24,6 @@ extern List *kluster_table_parts(Oid relid);
 
 /* Does the relation have parts? */
 extern bool kluster_is_distributed(Oid relid);
-
-extern void kluster_mark_as_loaded_part(Oid table, Oid partition);
-
-/* Have its parts come from a dump, and does this session restore one? That has its own statements for each part. */
-extern bool kluster_is_being_loaded(Oid relid);
 
 extern bool kluster_has_hash_key(Oid relid);
 

@@ -161,3 +161,13 @@ K: create table kept(id int) partition by list (id) with (shard = 1); create tab
 create function dumped() returns text language plpgsql as $$ declare r record; found text := ''; begin for r in execute 'select relname, reloptions from pg_class where relname in (''plain'', ''kept'', ''spread'') order by 1' loop found := concat(found, r.relname || r.reloptions::text); end loop; return found; end $$
 K: do $$ begin set local application_name = 'pg_dump'; assert dumped() = 'plain{fillfactor=70}', dumped(); end $$
 K: do $$ begin set local application_name = 'pg_dump'; set local kluster.show_foreign_tables = on; assert dumped() = 'kept{shard=1}', dumped(); end $$
+
+-- case: dump-with-equal-indexes
+select set_config('search_path', '', false); set check_function_bodies = false; set row_security = off
+create table public.t(id int not null, n int) partition by hash (id); create table public.t_p0(id int not null, n int); alter table only public.t attach partition public.t_p0 for values with (modulus 1, remainder 0) /* kluster: generated */;
+create unique index a on only public.t using btree (id); create unique index b on only public.t using btree (id)
+create unique index t_p0_id_idx on public.t_p0 using btree (id); create unique index t_p0_id_idx1 on public.t_p0 using btree (id)
+select count(*) from pg_index where indrelid = 'public.t_p0'::regclass
+alter index public.b attach partition public.t_p0_id_idx; alter index public.a attach partition public.t_p0_id_idx1
+drop index public.a
+B: insert into t values (1, 1), (1, 2)

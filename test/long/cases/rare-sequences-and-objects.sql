@@ -264,3 +264,10 @@ begin; alter sequence s set unlogged
 K: do $$ begin perform setval('s', 5000); raise 'accepted'; exception when feature_not_supported then null; end $$
 commit
 B: select nextval('s')
+
+-- case: address-of-large-object
+select lo_create(4711)
+B: select * from pg_get_object_address('large object', '{4711}', '{}')
+select pg_get_object_address('large object', '{4712}', '{}')
+select pg_get_object_address('large object', '{x}', '{}')
+select pg_get_object_address('large object', '{}', '{}')

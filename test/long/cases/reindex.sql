@@ -97,3 +97,13 @@ update t set x = 'south' where id = 2
 insert into t values (1, 'west'), (3, '3') on conflict do nothing
 insert into t values (1, '5') on conflict (id) do update set x = 'east'
 select * from t
+
+-- case: reindex-with-pending-checks
+create function clean(text) returns text language sql immutable as 'select lower($1)'; create table p (id int primary key); create table t (id int primary key, p int references p initially deferred, name text); create index on t (clean(name))
+begin; insert into t values (1, 1, 'Ann'); reindex table t; insert into p values (1)
+commit
+B: select * from t where clean(name) = 'ann'
+begin; insert into t values (2, 2, 'Bob'); insert into p values (2); create or replace function clean(text) returns text language sql immutable as $$ select replace(lower($1), 'b', 'x') $$; reindex table t; commit
+B: select * from t where clean(name) = 'xox'
+create function noop() returns trigger language plpgsql as 'begin return null; end'; create constraint trigger later after insert on t initially deferred for each row execute function noop()
+begin; insert into t values (3, 2, 'Cy'); reindex table t; commit

@@ -220,3 +220,11 @@ B: truncate t
 alter extension citext drop table t
 B: insert into t values (2)
 select * from t
+
+-- case: list-from-current-differs
+select set_config('search_path', '', false)
+create function public.f() returns text language sql set search_path from current as $$ select current_setting('search_path') $$
+select public.f()
+B: select public.f()
+select set_config('search_path', 'Public,"pg_catalog"', false); create function g() returns text language sql set work_mem = '1MB' set search_path from current as $$ select current_setting('search_path') $$
+B: select g()

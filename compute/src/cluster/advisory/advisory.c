@@ -18,6 +18,7 @@
 #include "cluster/advisory/advisory.h"
 #include "cluster/advisory/advisory_holders.h"
 #include "cluster/advisory/advisory_store.h"
+#include "cluster/advisory/crash.h"
 #include "cluster/lease/lease.h"
 #include "remote/connections/deadlock.h"
 
@@ -245,6 +246,7 @@ kluster_advisory_lock(const KlusterAdvisoryLock *lock, bool is_of_session, bool 
 	Held *entry;
 
 	prepare_session();
+	kluster_await_crash_settled();
 	kluster_check_advisory_locks();
 	entry = hash_search(held, lock, HASH_ENTER, &found);
 	was_watched = found && entry->is_in_transaction;

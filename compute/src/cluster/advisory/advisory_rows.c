@@ -9,6 +9,7 @@
 #include "cluster/advisory/advisory_holders.h"
 #include "cluster/advisory/advisory_rows.h"
 #include "cluster/advisory/advisory_store.h"
+#include "cluster/advisory/crash.h"
 #include "cluster/lease/databases.h"
 #include "cluster/lease/exchange.h"
 #include "cluster/lease/lease.h"
@@ -20,6 +21,8 @@ typedef struct Local
 	KlusterAdvisoryLock lock;
 	int pid; /* 0: of a prepared transaction */
 } Local;
+
+static bool has_rows_of_crash = false;
 
 /* The advisory locks that PostgreSQL has granted, as a set of Local. */
 static HTAB *
@@ -105,7 +108,8 @@ kluster_sweep_advisory_locks(void)
 	HTAB *locals;
 	ListCell *cell;
 
-	if (rows == NIL)
+	has_rows_of_crash = rows != NIL && !kluster_is_crash_settled();
+	if (rows == NIL || has_rows_of_crash)
 		return;
 	locals = local_locks();
 	databases = kluster_list_databases();
@@ -122,4 +126,11 @@ kluster_sweep_advisory_locks(void)
 	execute_for("DELETE FROM kluster_advisory_locks WHERE (cluster_id, " KLUSTER_LOCK_KEY
 				", comp_id, token) IN (",
 				stale, ", ", ")");
+}
+
+void
+kluster_sweep_after_crash(void)
+{
+	if (has_rows_of_crash && kluster_check_crash_settled())
+		kluster_sweep_advisory_locks();
 }

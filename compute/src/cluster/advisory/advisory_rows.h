@@ -12,4 +12,7 @@ extern void kluster_publish_advisory_locks(void);
 /* Deletes the rows of locks that no session has or waits for. */
 extern void kluster_sweep_advisory_locks(void);
 
+/* Repeats a sweep that had to keep the rows (crash.h). It is a step of its own, because the lease must not depend on the shards. */
+extern void kluster_sweep_after_crash(void);
+
 #endif

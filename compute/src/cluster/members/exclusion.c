@@ -12,6 +12,7 @@
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
 #include "remote/statements/contention.h"
+#include "remote/statements/global_transaction.h"
 #include "remote/statements/metadata.h"
 #include "topology/closure.h"
 #include "topology/topology.h"
@@ -47,15 +48,15 @@ sessions_of(KlusterConnection *connection, uint32 comp_id)
 	return sessions;
 }
 
-/* Such a transaction outlives its connection, and may still be committed. */
-static bool
-has_prepared(KlusterConnection *connection, uint32 comp_id)
+bool
+kluster_has_prepared(uint32 shard, uint32 comp_id, uint32 begun_until)
 {
-	char *prefix = psprintf("%u-", comp_id);
+	KlusterGlobalTransaction transaction;
 	ListCell *cell;
 
-	foreach(cell, kluster_rows(connection, "XA RECOVER"))
-		if (strncmp(((char **) lfirst(cell))[3], prefix, strlen(prefix)) == 0)
+	foreach(cell, kluster_rows(kluster_ddl_connection(shard), "XA RECOVER"))
+		if (kluster_parse_transaction(((char **) lfirst(cell))[3], &transaction) &&
+			transaction.comp_id == comp_id && transaction.seconds <= begun_until)
 			return true;
 	return false;
 }
@@ -95,7 +96,7 @@ attempt_exclusion(void *argument)
 									   kluster_cleanup_end());
 	while (!equal(list_difference(sessions, sessions_of(connection, exclusion->comp_id)), sessions))
 		pause_or_fail(exclusion, since);
-	while (is_shard && has_prepared(connection, exclusion->comp_id))
+	while (is_shard && kluster_has_prepared(exclusion->shard, exclusion->comp_id, PG_UINT32_MAX))
 		pause_or_fail(exclusion, since);
 }
 

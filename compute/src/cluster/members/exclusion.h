@@ -9,4 +9,7 @@
 /* Raises the node's fence on every shard, ends its connections, and waits until its transactions have ended. */
 extern void kluster_exclude(uint32 comp_id, uint64 fence);
 
+/* A prepared transaction outlives its connection, and may still be committed. `begun_until`: Unix time. */
+extern bool kluster_has_prepared(uint32 shard, uint32 comp_id, uint32 begun_until);
+
 #endif

@@ -19,6 +19,7 @@
 #include "base/worker.h"
 #include "cluster/advisory/advisory_holders.h"
 #include "cluster/advisory/advisory_rows.h"
+#include "cluster/advisory/crash.h"
 #include "cluster/deadlocks/session_waits.h"
 #include "cluster/lease/lease.h"
 #include "cluster/messenger/expiry.h"
@@ -151,6 +152,7 @@ work_with_others(void)
 	static Chore renewal = {kluster_renew_lease, 500};
 	static Chore chores[] = {
 		{kluster_expire_leases, 500},
+		{kluster_sweep_after_crash, 500},
 		{look_for_waits, TICK_MILLISECONDS},
 		{kluster_remove_old_notifications, 1000},
 		/* For claims that have arrived after their session had given up. */
@@ -246,6 +248,7 @@ kluster_messenger_init(void)
 {
 	kluster_lease_init();
 	kluster_renewal_init();
+	kluster_crash_init();
 	kluster_advisory_holders_init();
 	kluster_position_init();
 	kluster_register_worker("kluster_messenger_main", "messenger");

@@ -96,8 +96,7 @@ kluster_partition_statements(Oid parent, int count)
 bool
 kluster_covers_parts(Oid relid)
 {
-	return kluster_is_distributed(relid) &&
-		   kluster_follows_new_rule("whole tables", !kluster_is_being_loaded(relid));
+	return kluster_is_distributed(relid) && kluster_follows_new_rule("whole tables", true);
 }
 
 static int

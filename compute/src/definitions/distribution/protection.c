@@ -23,8 +23,10 @@
 #include "definitions/distribution/partitions.h"
 #include "definitions/distribution/protection.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_decision.h"
 #include "definitions/tables/ddl_kept.h"
 #include "definitions/tables/ddl_policy.h"
+#include "table/dump.h"
 #include "table/part.h"
 #include "table/table_shape.h"
 
@@ -94,14 +96,21 @@ granted_alike(const Acl *list, const AclItem *like)
 	return ACL_NO_RIGHTS;
 }
 
+/* pg_restore --jobs can grant on a part before it does on the table. Until then this gives no access. */
 static bool
-follow_grants(Grants table, Grants part)
+only_adds(const GrantStmt *statement)
+{
+	return kluster_follows_new_rule("keeps grants of parts", statement->is_grant && kluster_restores_dump());
+}
+
+static bool
+follow_grants(Grants table, Grants part, bool keeps)
 {
 	Acl *list = table.list;
 	int count = 0;
 
 	if (list == NULL)
-		return replace_grants(part, NULL);
+		return !keeps && replace_grants(part, NULL);
 	for (int i = 0; i < ACL_NUM(list); i++)
 	{
 		AclItem item = ACL_DAT(list)[i];
@@ -113,19 +122,22 @@ follow_grants(Grants table, Grants part)
 	}
 	ACL_NUM(list) = count;
 	SET_VARSIZE(list, ACL_N_SIZE(count));
+	if (keeps && part.list != NULL)
+		return replace_grants(part, aclmerge(list, part.list, kluster_owner_of(part.relid)));
 	return replace_grants(part, count == 0 && part.column != 0 ? NULL : list);
 }
 
-/* Returns false if the part had them already. */
+/* Returns false if the part had them already. `keeps`: it loses none. */
 static bool
-take_privileges(Oid table, Oid part)
+take_privileges(Oid table, Oid part, bool keeps)
 {
-	bool changes = follow_grants(read_grants(table, 0), read_grants(part, 0));
+	bool changes = follow_grants(read_grants(table, 0), read_grants(part, 0), keeps);
 	const char *name;
 
 	for (AttrNumber column = 1; (name = get_attname(table, column, true)) != NULL; column++)
 		if (get_attnum(part, name) != InvalidAttrNumber)
-			changes |= follow_grants(read_grants(table, column), read_grants(part, get_attnum(part, name)));
+			changes |=
+				follow_grants(read_grants(table, column), read_grants(part, get_attnum(part, name)), keeps);
 	return changes;
 }
 
@@ -167,7 +179,7 @@ kluster_adopt_partition(Oid parent, Oid partition)
 	(void) replace_grants(read_grants(partition, 0), NULL);
 	take_owner(parent, partition);
 	if (covers_parts)
-		(void) take_privileges(parent, partition);
+		(void) take_privileges(parent, partition, false);
 }
 
 void
@@ -233,8 +245,9 @@ kluster_pass_on_privileges(const GrantStmt *statement)
 	}
 	foreach(table, tables)
 		foreach(cell, kluster_covers_parts(lfirst_oid(table)) ? kluster_table_parts(lfirst_oid(table)) : NIL)
-			if (take_privileges(lfirst_oid(table), lfirst_oid(cell)) && !kluster_replaying() &&
-				statement->targtype == ACL_TARGET_OBJECT && list_member_oid(named, lfirst_oid(cell)))
+			if (take_privileges(lfirst_oid(table), lfirst_oid(cell), only_adds(statement)) &&
+				!only_adds(statement) && !kluster_replaying() && statement->targtype == ACL_TARGET_OBJECT &&
+				list_member_oid(named, lfirst_oid(cell)))
 				ereport(WARNING,
 						(errcode(statement->is_grant ? ERRCODE_WARNING_PRIVILEGE_NOT_GRANTED
 													 : ERRCODE_WARNING_PRIVILEGE_NOT_REVOKED),

@@ -22,6 +22,7 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "base/compat.h"
 #include "base/ddl_settings.h"
 #include "definitions/distribution/partitions.h"
 #include "definitions/distribution/whole_table.h"
@@ -39,7 +40,7 @@ kluster_name_whole_table(Oid relid, RangeVar *name, bool adds_key)
 	if (name->inh || !kluster_is_distributed(relid))
 		return;
 	name->inh = kluster_covers_parts(relid);
-	if (!name->inh && adds_key && !kluster_replaying() && !kluster_is_being_loaded(relid))
+	if (!name->inh && adds_key && !kluster_replaying())
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("cannot use ONLY for distributed table \"%s\" yet", name->relname),
 						errdetail("A compute node of the cluster has an extension before 1.9."),
@@ -82,19 +83,19 @@ kluster_make_way_for_index(Oid parent, const AlterTableCmd *command)
 }
 
 void
-kluster_free_index_name(Oid relid, const IndexStmt *statement)
+kluster_free_index_name(Oid relid, const char *name)
 {
 	Oid schema = get_rel_namespace(relid);
-	Oid index = statement->idxname == NULL || statement->if_not_exists
-					? InvalidOid
-					: get_relname_relid(statement->idxname, schema);
+	Oid index = name == NULL ? InvalidOid : get_relname_relid(name, schema);
+	/* It can be a part of another table, if one of the two was renamed. */
+	Oid holder = IndexGetRelation(index, true);
 
-	if (IndexGetRelation(index, true) != relid || !get_rel_relispartition(index) ||
+	if (!OidIsValid(kluster_table_of_part(holder)) || !get_rel_relispartition(index) ||
+		!object_ownercheck(RelationRelationId, holder, GetUserId()) ||
 		!kluster_covers_parts(kluster_table_of_part(relid)))
 		return;
-	kluster_track_change(relid);
-	RenameRelationInternal(index, ChooseRelationName(statement->idxname, NULL, "part", schema, true), true,
-						   true);
+	kluster_track_change(holder);
+	RenameRelationInternal(index, ChooseRelationName(name, NULL, "part", schema, true), true, true);
 	CommandCounterIncrement();
 }
 
@@ -174,7 +175,8 @@ check_policy(const CreatePolicyStmt *statement)
 {
 	Form_pg_class table = table_of(statement->table);
 
-	if (table != NULL && !kluster_is_being_loaded(table->oid))
+	/* Versions before 1.9 have accepted them, so dumps can have them. */
+	if (table != NULL && !kluster_restores_dump())
 		refuse(statement->table, table, "policies");
 }
 
@@ -236,9 +238,9 @@ kluster_take_dumped_part(Oid table, Oid partition, const PlannedStmt *planned, c
 	bool is_marked =
 		strstr(planned->stmt_len > 0 ? pnstrdup(text, planned->stmt_len) : text, KLUSTER_DUMPED_PART) != NULL;
 
-	/* In another session, the statements of the dump for the table would cover the parts, and those for the parts would fail. */
+	/* In another session, the statements of the dump for the keys of the parts would fail (dumped_index.h). */
 	if (kluster_has_hash_key(table) && kluster_is_managed(partition) &&
 		kluster_follows_new_rule("dumped part", is_marked && kluster_restores_dump()))
-		kluster_mark_as_loaded_part(table, partition);
+		kluster_mark_as_part(table, partition);
 	CommandCounterIncrement();
 }

@@ -26,7 +26,7 @@ extern void kluster_make_way_for_index(Oid parent, const AlterTableCmd *command)
 extern void kluster_check_named_parts(Node *statement);
 
 /* Before the owner defines an index: on a part, a generated index gives up its name, which scripts with ON ONLY expect to be free. */
-extern void kluster_free_index_name(Oid relid, const IndexStmt *statement);
+extern void kluster_free_index_name(Oid relid, const char *name);
 
 /* Call it when a statement trigger has replaced a trigger. PostgreSQL leaves the copies of a row trigger in the partitions. */
 extern void kluster_drop_trigger_of_parts(Oid relid, const char *name);

@@ -219,10 +219,14 @@ check_repairable(const KlusterRewrite *table)
 static void
 check_batch(Check *check)
 {
-	ErrorData *error = kluster_try_through_failover(read_batch, check);
+	ErrorData *error = NULL;
 	List *keys = NIL;
 	ListCell *cell;
 
+	if (check->rows->sees_own_rows)
+		read_batch(check);
+	else
+		error = kluster_try_through_failover(read_batch, check);
 	if (error != NULL)
 		ReThrowError(error);
 	foreach(cell, check->read)
@@ -328,8 +332,8 @@ check_shard(Check *check, bool only_missing)
 		walk_rows(check, false);
 }
 
-List *
-kluster_check_index_columns(Oid relid, bool repairs, bool only_missing)
+static List *
+check_table(Oid relid, bool repairs, bool only_missing, bool sees_own_rows)
 {
 	KlusterTableShape *shape = kluster_read_shape(relid);
 	Check check = {.repairs = repairs, .pace = kluster_begin_pace()};
@@ -352,12 +356,32 @@ kluster_check_index_columns(Oid relid, bool repairs, bool only_missing)
 		return NIL;
 	check.rows = kluster_begin_index_rows(shape, columns);
 	check.rows->compares = true;
+	check.rows->sees_own_rows = sees_own_rows;
 	foreach(cell, kluster_shards_of(shape))
 	{
 		check.rows->table->shards = list_make1_int(lfirst_int(cell));
 		check_shard(&check, only_missing);
 	}
 	return check.findings;
+}
+
+List *
+kluster_check_index_columns(Oid relid, bool repairs, bool only_missing)
+{
+	return check_table(relid, repairs, only_missing, false);
+}
+
+bool
+kluster_has_right_entries(Oid relid)
+{
+	ListCell *cell;
+
+	foreach(cell,
+			list_concat(check_table(relid, false, false, true), check_table(relid, false, false, false)))
+		if (((KlusterIndexFinding *) lfirst(cell))->missing + ((KlusterIndexFinding *) lfirst(cell))->wrong >
+			0)
+			return false;
+	return true;
 }
 
 PG_FUNCTION_INFO_V1(kluster_check_indexes);

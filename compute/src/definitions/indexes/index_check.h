@@ -22,4 +22,7 @@ typedef struct KlusterIndexFinding
 /* A finding for each index of a managed table whose columns this server can compute. The caller has locked the table. */
 extern List *kluster_check_index_columns(Oid relid, bool repairs, bool only_missing);
 
+/* Is nothing to be found, neither in the committed rows nor in those of this transaction? */
+extern bool kluster_has_right_entries(Oid relid);
+
 #endif

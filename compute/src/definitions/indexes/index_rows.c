@@ -123,7 +123,9 @@ compute_rows(const KlusterIndexRows *rows, KlusterResult *result)
 List *
 kluster_read_index_rows(const KlusterIndexRows *rows, const char *index, const char *rest)
 {
-	KlusterConnection *connection = kluster_ddl_connection((uint32) linitial_int(rows->table->shards));
+	uint32 shard = (uint32) linitial_int(rows->table->shards);
+	KlusterConnection *connection =
+		rows->sees_own_rows ? kluster_connection(shard, KLUSTER_READ) : kluster_ddl_connection(shard);
 	KlusterResult *result = kluster_query(connection, select_text(rows, index, rest));
 	KlusterElevation owner;
 	List *computed;

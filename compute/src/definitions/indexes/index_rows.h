@@ -15,6 +15,7 @@ typedef struct KlusterIndexRows
 	KlusterRewrite *table; /* its key, and the sources of the columns as fields */
 	const List *columns;   /* of KlusterIndexColumn */
 	bool compares;		   /* otherwise every row differs */
+	bool sees_own_rows;	   /* reads within the transaction */
 } KlusterIndexRows;
 
 typedef struct KlusterIndexRow

@@ -33,6 +33,8 @@
 
 #include "base/compat.h"
 #include "base/relation_facts.h"
+#include "cluster/locks/table_locks.h"
+#include "constraints/deferred_key.h"
 #include "definitions/indexes/index_check.h"
 #include "definitions/keys/ddl_exclusion.h"
 #include "definitions/keys/index_choice.h"
@@ -217,7 +219,29 @@ has_to_renew(Oid relid, Node *statement)
 		   kluster_lacks_overflows(relid, kluster_reindexes_concurrently(statement));
 }
 
-/* Keeps no lock, because the statement would risk a deadlock when it takes a stronger one. */
+static bool
+cannot_be_compared(Oid id)
+{
+	Relation index = index_open(id, AccessShareLock);
+	bool cannot = index->rd_index->indisexclusion || kluster_outdated_column(index) != NULL ||
+				  kluster_gains_by_renewal(index);
+
+	index_close(index, AccessShareLock);
+	return cannot;
+}
+
+/* A renewal would run deferred checks early, so it is left out if it would change nothing. Takes the lock of PostgreSQL's REINDEX. */
+static bool
+spares_pending_checks(Oid relid, Node *statement)
+{
+	if (!kluster_may_have_put_off() || has_index(relid, cannot_be_compared) ||
+		kluster_lacks_overflows(relid, kluster_reindexes_concurrently(statement)))
+		return false;
+	(void) kluster_take_locks(list_make1(kluster_relation_lock(relid, ShareLock)), false);
+	return kluster_has_right_entries(relid);
+}
+
+/* Usually keeps no lock, because the statement would risk a deadlock when it takes a stronger one. */
 bool
 kluster_renews_indexes(Oid relid, const ReindexStmt *statement)
 {
@@ -231,8 +255,9 @@ kluster_renews_indexes(Oid relid, const ReindexStmt *statement)
 	foreach(cell, tables_of(relid, NoLock))
 	{
 		LockRelationOid(lfirst_oid(cell), AccessShareLock);
-		renews = renews ||
-				 (kluster_is_managed(lfirst_oid(cell)) && has_to_renew(lfirst_oid(cell), (Node *) statement));
+		renews = renews || (kluster_is_managed(lfirst_oid(cell)) &&
+							has_to_renew(lfirst_oid(cell), (Node *) statement) &&
+							!spares_pending_checks(lfirst_oid(cell), (Node *) statement));
 		UnlockRelationOid(lfirst_oid(cell), AccessShareLock);
 	}
 	return is_view(relid) || (renews && kluster_may_add_columns());

@@ -31,6 +31,7 @@
 #include "cluster/locks/lock.h"
 #include "definitions/log/ddl_shared.h"
 #include "definitions/log/ddl_snapshot.h"
+#include "definitions/log/ddl_text.h"
 #include "definitions/replay/domain_checks.h"
 #include "definitions/replay/folded_calls.h"
 #include "definitions/replay/known_names.h"
@@ -186,6 +187,7 @@ execute_source(const void *argument)
 		if (applying->is_of_snapshot && kluster_execute_for_snapshot(raw, source))
 			continue;
 		kluster_renumber_shards(raw->stmt);
+		kluster_restore_exact_lists(raw->stmt);
 		PushActiveSnapshot(GetTransactionSnapshot());
 		queries =
 			pg_plan_queries(pg_analyze_and_rewrite_fixedparams(raw, source, NULL, 0, NULL), source, 0, NULL);

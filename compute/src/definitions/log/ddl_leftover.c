@@ -10,6 +10,7 @@
 #include "definitions/log/ddl_leftover.h"
 #include "definitions/log/ddl_right.h"
 #include "definitions/log/ddl_store.h"
+#include "definitions/log/ddl_turn.h"
 #include "definitions/log/ddl_undo.h"
 #include "remote/statements/contention.h"
 
@@ -91,10 +92,9 @@ void
 kluster_require_nothing_left(uint32 shard)
 {
 	if (kluster_store_has_left_work(shard))
-		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-						errmsg("could not serialize access due to concurrent DDL"),
-						errdetail("Another transaction could not complete its DDL on shard %u.", shard),
-						errhint("Run the transaction again. It completes that first.")));
+		kluster_fail_for_concurrent_ddl(psprintf(
+			"Another transaction could not complete its DDL on shard %u. The next attempt completes that first.",
+			shard));
 }
 
 void

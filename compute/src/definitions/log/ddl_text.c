@@ -18,9 +18,13 @@
 #include "utils/varlena.h"
 
 #include "base/compat.h"
+#include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_temporary.h"
 #include "definitions/log/ddl_text.h"
 #include "definitions/replay/known_names.h"
+
+/* A decision: the number of a SET clause, followed by its list as the session has spelled it. */
+#define EXACT_LIST "list %d: "
 
 /* A statement whose parts are replaced from left to right. */
 typedef struct Text
@@ -129,20 +133,42 @@ kluster_set_clauses(Node *statement)
 
 /* SET would make one name of a list of names in one literal. */
 static char *
-current_value(VariableSetStmt *clause)
+current_value(VariableSetStmt *clause, int number)
 {
 	char *value = ExtractSetVariableArgs(clause);
 	StringInfoData out;
 	List *names;
 	ListCell *cell;
 
-	if ((GetConfigOptionFlags(clause->name, true) & GUC_LIST_QUOTE) == 0 ||
-		!SplitIdentifierString(pstrdup(value), ',', &names) || names == NIL)
+	if ((GetConfigOptionFlags(clause->name, true) & GUC_LIST_QUOTE) == 0)
+		return quote_literal_cstr(value);
+	if (kluster_may_decide())
+		kluster_decide(psprintf(EXACT_LIST "%s", number, value));
+	if (!SplitIdentifierString(pstrdup(value), ',', &names) || names == NIL)
 		return quote_literal_cstr(value);
 	initStringInfo(&out);
 	foreach(cell, names)
 		appendStringInfo(&out, "%s%s", out.len > 0 ? ", " : "", quote_literal_cstr(lfirst(cell)));
 	return out.data;
+}
+
+void
+kluster_restore_exact_lists(Node *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_set_clauses(statement))
+	{
+		const char *list = kluster_decision_after(psprintf(EXACT_LIST, foreach_current_index(cell)));
+		A_Const *value;
+
+		if (list == NULL)
+			continue;
+		/* SET takes only the text of a number without quoting it. */
+		value = makeNode(A_Const);
+		value->val.fval = *makeFloat(pstrdup(list));
+		lfirst_node(VariableSetStmt, cell)->args = list_make1(value);
+	}
 }
 
 /* The clauses have no location. They come before the body of a function, which could have the same words. */
@@ -159,7 +185,8 @@ settle_set_clauses(Text *text, Node *statement)
 		while (!begins_with(text, token, "from") || !begins_with(text, token + 1, "current") ||
 			   begins_with(text, token + 1, "current_"))
 			token++;
-		replace(text, token, token + 2, psprintf("= %s", current_value(lfirst(cell))));
+		replace(text, token, token + 2,
+				psprintf("= %s", current_value(lfirst(cell), foreach_current_index(cell))));
 		token += 2;
 	}
 }

@@ -26,6 +26,9 @@ extern void kluster_append_column(StringInfo out, Form_pg_attribute column);
  */
 extern char *kluster_settled_text(const PlannedStmt *planned, const char *source);
 
+/* For the statement of an entry: no text can give a list of SET ... FROM CURRENT with its own spelling. */
+extern void kluster_restore_exact_lists(Node *statement);
+
 /* Replaces the value of the PASSWORD clause at `location`. */
 extern char *kluster_with_password(const char *statement, int location, const char *verifier);
 

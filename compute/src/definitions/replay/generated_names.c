@@ -16,6 +16,7 @@
 #include "utils/fmgroids.h"
 #include "utils/rel.h"
 
+#include "definitions/log/ddl_turn.h"
 #include "definitions/replay/generated_names.h"
 
 /* A name of this length with multibyte characters may have lost letters for its number. It keeps more than a third of them at its beginning. */
@@ -137,8 +138,6 @@ kluster_keep_predecessors(const char *name, Oid schema)
 	int before = parts_of(name).number <= 0 ? 0 : lock_predecessors(name, schema);
 
 	if (before > 0 && lock_predecessors(name, schema) < before)
-		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-						errmsg("could not serialize access due to concurrent DDL"),
-						errdetail("Another transaction has freed a name that comes before \"%s\".", name),
-						errhint("Run the transaction again.")));
+		kluster_fail_for_concurrent_ddl(
+			psprintf("Another transaction has freed a name that comes before \"%s\".", name));
 }

@@ -32,6 +32,8 @@
 #include "definitions/tables/ddl_swap.h"
 #include "definitions/tables/ddl_track.h"
 #include "remote/statements/progress.h"
+#include "table/dump.h"
+#include "table/part.h"
 
 /* Time for a manager to start the job, and then for the agent to begin. */
 #define ACCEPT_MILLISECONDS 3000
@@ -570,6 +572,10 @@ kluster_lock_without_queue(Oid relid, LOCKMODE mode)
 bool
 kluster_may_go_online(Oid relid, const Node *statement, bool outermost)
 {
+	/* The jobs of pg_restore add the same key to a table and to its parts, so they must take turns (dumped_index.h). */
+	if (IsA(statement, AlterTableStmt) && kluster_restores_dump() &&
+		(kluster_is_distributed(relid) || OidIsValid(kluster_table_of_part(relid))))
+		return false;
 	return !kluster_replaying() && kluster_online_rewrites && !IsInTransactionBlock(outermost) &&
 		   may_rewrite(statement) && object_ownercheck(RelationRelationId, relid, GetUserId()) &&
 		   is_large(relid, statement);

@@ -828,7 +828,7 @@ finish(Alteration *alteration)
 		Oid index;
 
 		key->index->relation = key->relid == alteration->relid ? alteration->name : NULL;
-		kluster_free_index_name(key->relid, key->index);
+		kluster_free_index_name(key->relid, key->index->idxname);
 		index = kluster_define_index(key->relid, key->index);
 		key->exclusion = excludes ? index : InvalidOid;
 		if (key->is_clustered)

@@ -10,6 +10,7 @@
 #include "commands/tablecmds.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
+#include "storage/lmgr.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
 
@@ -25,6 +26,7 @@
 #include "definitions/statements/ddl_create.h"
 #include "definitions/statements/ddl_scope.h"
 #include "definitions/tables/ddl_moving.h"
+#include "table/dump.h"
 #include "table/part.h"
 
 /* A dump in one transaction would fill PostgreSQL's table of locks. Without them, two equal names give an error. */
@@ -86,6 +88,7 @@ static void
 claim_table(Claim *claim, const RangeVar *name, LOCKMODE mode, bool inherits, AclMode privilege)
 {
 	Oid relid = name == NULL ? InvalidOid : RangeVarGetRelid(name, NoLock, true);
+	Oid whole;
 	ListCell *cell;
 
 	/* The statement must not find a table that is created after this. */
@@ -93,6 +96,13 @@ claim_table(Claim *claim, const RangeVar *name, LOCKMODE mode, bool inherits, Ac
 		claim_new_relation(claim, name);
 	if (!OidIsValid(relid) || !may_lock(relid, privilege))
 		return;
+	whole = kluster_table_of_part(relid);
+	/* PostgreSQL locks the table after the part, and another job of pg_restore in the other order. */
+	if (OidIsValid(whole) && kluster_restores_dump())
+		LockRelationOid(whole, AccessShareLock);
+	/* A GRANT on the table or on one part can change all parts. */
+	if (OidIsValid(whole) && mode == NoLock)
+		claim_one(claim, whole, NoLock);
 	inherits = inherits && (name->inh || kluster_is_distributed(relid));
 	foreach(cell, inherits ? find_all_inheritors(relid, NoLock, NULL) : list_make1_oid(relid))
 		claim_one(claim, lfirst_oid(cell), mode);

@@ -23,6 +23,7 @@
 #include "base/relation_facts.h"
 #include "definitions/alter/ddl_domain.h"
 #include "definitions/alter/ddl_row_type.h"
+#include "definitions/distribution/dumped_index.h"
 #include "definitions/distribution/partitions.h"
 #include "definitions/distribution/protection.h"
 #include "definitions/distribution/request.h"
@@ -161,8 +162,8 @@ define_sharded_index(Oid relid, Node *statement)
 	if (kluster_is_online())
 		kluster_forget_decisions();
 	kluster_name_whole_table(relid, castNode(IndexStmt, statement)->relation, true);
-	if (is_own(relid))
-		kluster_free_index_name(relid, castNode(IndexStmt, statement));
+	if (is_own(relid) && !castNode(IndexStmt, statement)->if_not_exists)
+		kluster_free_index_name(relid, castNode(IndexStmt, statement)->idxname);
 	kluster_defining.defined = kluster_define_index(relid, castNode(IndexStmt, statement));
 	if (kluster_is_online())
 		kluster_rewrite_tables(known);
@@ -199,8 +200,9 @@ define_index(const KlusterCall *call, IndexStmt *statement)
 	require_unused(relid, "CREATE INDEX");
 	if (is_own(relid))
 		kluster_check_index_schema(relid);
-	kluster_alter_online(relid, (Node *) statement, call->context == PROCESS_UTILITY_TOPLEVEL,
-						 define_sharded_index);
+	if (!is_own(relid) || !kluster_has_dumped_index(relid, statement))
+		kluster_alter_online(relid, (Node *) statement, call->context == PROCESS_UTILITY_TOPLEVEL,
+							 define_sharded_index);
 	kluster_complete_call(call, CMDTAG_CREATE_INDEX, 0);
 }
 
@@ -309,6 +311,9 @@ alter_table(const KlusterCall *call, AlterTableStmt *statement)
 	ListCell *cell;
 
 	if (set_index_parameters(relid, statement) || ignores_new_owner(relid, statement))
+		return;
+	if (is_own(relid) && list_length(statement->cmds) == 1 &&
+		kluster_take_dumped_command(relid, linitial(statement->cmds)))
 		return;
 	if (OidIsValid(relid) && statement->cmds != NIL)
 		check_concurrent_detach(call, relid, statement);

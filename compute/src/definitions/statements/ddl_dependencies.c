@@ -29,6 +29,7 @@
 #include "base/assertion.h"
 #include "base/compat.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_turn.h"
 #include "definitions/log/ddl_work.h"
 #include "definitions/statements/ddl_dependencies.h"
 
@@ -148,11 +149,8 @@ lock_referenced(Oid class, Oid object)
 		LockDatabaseObject(class, object, 0, AccessShareLock);
 	after = getObjectIdentity(&address, true);
 	if (!kluster_replaying() && (before == NULL || after == NULL || strcmp(before, after) != 0))
-		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-						errmsg("could not serialize access due to concurrent DDL"),
-						errdetail("Another transaction has dropped or renamed %s.",
-								  before != NULL ? before : "an object"),
-						errhint("Run the transaction again.")));
+		kluster_fail_for_concurrent_ddl(psprintf("Another transaction has dropped or renamed %s.",
+												 before != NULL ? before : "an object"));
 }
 
 /* The text of a constant depends on all types within its own. */
@@ -215,10 +213,8 @@ keep_immutable(Oid function)
 	row = SearchSysCacheCopy1(PROCOID, ObjectIdGetDatum(function));
 	writer = HeapTupleHeaderGetXmin(row->t_data);
 	if (!TransactionIdIsCurrentTransactionId(writer) && XidInMVCCSnapshot(writer, GetActiveSnapshot()))
-		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-						errmsg("could not serialize access due to concurrent DDL"),
-						errdetail("Another transaction has changed function %s.", get_func_name(function)),
-						errhint("Run the transaction again.")));
+		kluster_fail_for_concurrent_ddl(
+			psprintf("Another transaction has changed function %s.", get_func_name(function)));
 }
 
 /* Beyond the existence of the object. The other compute nodes have the entries in order, and need none of it. */

@@ -6,11 +6,15 @@
 
 #include "postgres.h"
 
+#include "fmgr.h"
 #include "nodes/primnodes.h"
 
 extern bool kluster_is_object_call(const Node *node);
 
 /* Lets such a call use our function, which has the same arguments and result. */
 extern Node *kluster_replace_object_call(FuncExpr *call);
+
+/* pg_get_object_address(), for which a sharded table is a table. */
+extern PGDLLEXPORT Datum kluster_shown_object(PG_FUNCTION_ARGS);
 
 #endif

@@ -20,6 +20,7 @@ import { distributeAgain, distributionsOf } from '../table-rows/distributed-tabl
 import { restoreObjects } from '../table-rows/large-objects.ts';
 import { withLoadingRole } from '../table-rows/loading-role.ts';
 import { hideRows, rowSecurityOf, secureTables } from '../table-rows/row-security.ts';
+import { storageParametersOf } from '../table-rows/storage-parameters.ts';
 import { defineOperation, type OperationContext } from '../../../agent/operations/operation.ts';
 
 const Passwords = Type.Object({ from: Type.String(), to: Type.String() });
@@ -84,11 +85,13 @@ export const copyTablesOperation = defineOperation({
     );
     await define('post-data');
     await withTextSession(superuser, signal, (session) => secureTables(session, tables, security));
-    const distributions = await withTextSession(source, signal, (session) =>
-      distributionsOf(session, tables),
-    );
-    complaints.push(
-      ...(await withTextSession(superuser, signal, (session) => distributeAgain(session, distributions))),
+    await withTextSession(source, signal, (from) =>
+      withTextSession(superuser, signal, async (to) => {
+        const refused = await distributeAgain(to, await distributionsOf(from, tables));
+        const copies = refused.length === 0 ? 'distributed' : 'partitioned';
+        for (const statement of await storageParametersOf(from, tables, copies)) await to.query(statement);
+        complaints.push(...refused);
+      }),
     );
     return { complaints } satisfies Static<typeof CopiedTables>;
   },

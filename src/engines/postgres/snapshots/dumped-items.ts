@@ -85,6 +85,10 @@ function inOriginalOrder(objects: readonly DumpedObject[]): readonly DumpedObjec
 const isOnlyInitial = ({ definition }: DumpedObject): boolean =>
   definition.trimEnd().endsWith('set_record_init_privs(false);');
 
+/** pg_dump writes no value for an empty list in the settings of a function. */
+const withEmptyLists = (definition: string): string =>
+  definition.replace(/^ {4}SET "\w+" TO (?=\n {4}(?:AS|SET|BEGIN|RETURN) )/gm, "$&''");
+
 export async function dumpedItems(
   query: Query,
   dump: readonly DumpedObject[],
@@ -127,7 +131,7 @@ export async function dumpedItems(
     if (extension !== undefined) return itemOf(textOf(extension, 'source'), textOf(extension, 'owner'));
     if (kind === 'SCHEMA' && name === 'public')
       return itemOf(`ALTER SCHEMA public OWNER TO ${quoteIdentifier(owner)}`);
-    return placed(itemOf((paths.get(address) ?? '') + definition, owner), String(oid));
+    return placed(itemOf((paths.get(address) ?? '') + withEmptyLists(definition), owner), String(oid));
   };
   const isLate = ({ kind }: DumpedObject): boolean => attributeKinds.has(kind) || kind === 'DEFAULT ACL';
   // An owner needs them for a definition that calls a function, which ends the lent rights.

@@ -68,6 +68,12 @@ export const markQueries: readonly string[] = [
   `SELECT format('UPDATE pg_attribute SET attfdwoptions = %L WHERE attrelid = %L::regclass AND attnum = %s',
                  attfdwoptions, attrelid::regclass, attnum) AS source
      FROM pg_attribute JOIN pg_class ON oid = attrelid WHERE attfdwoptions IS NOT NULL AND NOT attisdropped AND relpersistence <> 't'`,
+  // pg_dump spells the list of SET … FROM CURRENT in its own way.
+  `SELECT format('UPDATE pg_proc SET proconfig[%s] = %L WHERE oid = %L::regprocedure', place, one, oid::regprocedure) AS source
+     FROM pg_proc, unnest(proconfig) WITH ORDINALITY AS settings (one, place)
+    WHERE one ~ '^search_path=' AND NOT pg_is_other_temp_schema(pronamespace)
+      AND (pg_proc.tableoid, oid) NOT IN (SELECT classid, objid FROM pg_depend WHERE deptype = 'e')
+      AND one !~ '^search_path=[a-z_]+(, [a-z_]+)*$'`,
   // In two steps, because two keys may swap their names.
   `SELECT format($$UPDATE pg_constraint SET conname = 'kluster$' || oid WHERE contype = 'f' AND conparentid <> 0;
                    UPDATE pg_constraint SET conname = %L::jsonb ->> replace(place, '"', '') FROM (%s) AS made WHERE made.oid = pg_constraint.oid$$,

@@ -1,0 +1,150 @@
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { Client } from 'pg';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { storageParametersOf } from '../../src/backups/agent/table-rows/storage-parameters.ts';
+import { withMysql } from '../../src/engines/mysql/session/connection.ts';
+import { withTextSession } from '../../src/engines/postgres/text-session.ts';
+import { textOf } from '../../src/engines/sql.ts';
+import { eventually } from '../support/agent-fixture.ts';
+import { isFree, outcomeOf, patiently, valueOf } from '../support/clusters/cluster-messages.ts';
+import { postgresWithExtension } from '../support/compute-engines.ts';
+import { startComputeNode, type ComputeNode } from '../support/compute-node.ts';
+import { scratchDirectory } from '../support/scratch.ts';
+import { startSecondComputeNode, type SecondComputeNode } from '../support/second-compute-node.ts';
+
+/** Dumps of distributed tables, and what a crash in the middle of a commit leaves on a compute node. No manager runs. */
+
+let node: ComputeNode;
+let other: SecondComputeNode;
+
+beforeAll(async () => {
+  node = await startComputeNode(15_681, ['autovacuum=off'], { hasLogs: true });
+  const session = await node.session();
+  await session.query('CREATE TABLE one (n int) WITH (shard = 1); CREATE TABLE two (n int) WITH (shard = 2)');
+});
+
+/** Returns a session after the restart. */
+async function crashAt(place: string, statements: string): Promise<Client> {
+  const [session, witness] = [await node.session(), await node.session()];
+  const ended = new Promise((resolve) => witness.once('end', resolve));
+  await expect(session.query(`SET kluster.fault_point = '${place}'; ${statements}`)).rejects.toThrow();
+  await ended;
+  return eventually('the node is back', () => node.session().catch(() => undefined));
+}
+
+async function expectLockUntilCommit(rival?: Client): Promise<void> {
+  const here = await crashAt(
+    'after_decision',
+    'SELECT pg_advisory_xact_lock(1); INSERT INTO one VALUES (1); INSERT INTO two VALUES (1)',
+  );
+  const session = rival ?? here;
+  expect(await outcomeOf(session.query("SET lock_timeout = '3s'; SELECT pg_advisory_xact_lock(1)"))).toBe(
+    '55P03',
+  );
+  for (const { host, port } of node.topology.shards.flatMap(({ nodes }) => nodes))
+    await withMysql(
+      { hostaddr: host, port, ...node.topology.account },
+      AbortSignal.timeout(30_000),
+      async (shard) => {
+        for (const row of await shard.query('XA RECOVER'))
+          await shard.query(`XA COMMIT '${textOf(row, 'data')}'`);
+      },
+    );
+  await expect.poll(() => isFree(session, 1), patiently).toBe(true);
+}
+
+test('an advisory lock of the only node lasts until its transaction has committed', () =>
+  expectLockUntilCommit());
+
+test('changes of large objects of an earlier version survive a crash before the local commit', async () => {
+  const before = await node.session();
+  await before.query('SELECT lo_unlink(lo_create(0))');
+  await before.query("SET kluster.local_ddl = on; SELECT lo_from_bytea(1, 'old'), lo_from_bytea(2, 'old')");
+  const session = await crashAt('after_commit', "SELECT lo_put(1, 0, 'new'), lo_unlink(2)");
+  const objects = `SELECT string_agg(oid || encode(lo_get(oid), 'escape'), ',') || (SELECT count(*) FROM pg_largeobject)
+    FROM pg_largeobject_metadata`;
+  expect(await valueOf(session, objects)).toBe('1new1');
+  // The worker had ended before these objects were made, so it needs a new start.
+  await node.postgres.crash();
+  const after = await node.session();
+  await expect
+    .poll(() => valueOf(after, 'SELECT count(*) FROM ONLY pg_largeobject_metadata'), patiently)
+    .toBe('0');
+  expect(await valueOf(after, objects)).toBe('1new1');
+});
+
+async function run(program: 'pg_dump' | 'pg_restore', ...options: readonly string[]): Promise<string> {
+  const { hostaddr, port, user, password } = node.address;
+  const { file, args } = (await postgresWithExtension()).command(program, options);
+  const env = { PGHOST: hostaddr, PGPORT: String(port), PGUSER: user, PGPASSWORD: password };
+  const { stdout, stderr } = await promisify(execFile)(file, [...args], { env });
+  expect(stderr).toBe('');
+  return stdout.replace(/^\\(?:un)?restrict .*/gm, '');
+}
+
+describe('with two nodes', () => {
+  let archive: string;
+
+  beforeAll(async () => {
+    other = await startSecondComputeNode(node, 2, 15_682, ['autovacuum=off']);
+    await (await node.session()).query('CREATE DATABASE dumped');
+    const session = await node.session('dumped');
+    const table = `CREATE TABLE t (id serial PRIMARY KEY, n int NOT NULL DEFAULT 1, s text, UNIQUE (id, n))
+      WITH (distribute_by = id, partitions = 2, fillfactor = 70)`;
+    for (const statement of [
+      `${table}; CREATE INDEX z ON t (n); ALTER TABLE t RENAME TO former`,
+      `${table}; CREATE INDEX a ON t (n); CREATE INDEX b ON t (lower(s)) WHERE n > 0`,
+      'ALTER TABLE t ADD CONSTRAINT c UNIQUE (n, id) DEFERRABLE; ALTER TABLE t RENAME s TO words',
+      `CREATE TABLE u (id int CONSTRAINT d PRIMARY KEY REFERENCES t, s text) WITH (distribute_by = id, partitions = 2);
+       CREATE INDEX e ON u (lower(s)); ALTER INDEX u_p0_pkey RENAME TO own_name`,
+      'CREATE TABLE plain (id int REFERENCES t) WITH (fillfactor = 60, autovacuum_enabled = off)',
+      `CREATE ROLE reader; GRANT SELECT, UPDATE (n) ON t TO reader; GRANT ALL ON u TO reader; GRANT INSERT ON u_p0 TO reader;
+       ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY p ON t USING (n > 0)`,
+      'INSERT INTO t (words) SELECT generate_series(1, 50); INSERT INTO u SELECT id, words FROM t',
+    ])
+      await session.query(statement);
+    archive = join(await scratchDirectory(), 'dump');
+    await run('pg_dump', '--format=custom', `--file=${archive}`, 'dumped');
+  });
+
+  test.each([
+    ['sections', ['--section=pre-data', '--section=data', '--section=post-data']],
+    ['transaction', ['--single-transaction']],
+    ['jobs', ['--jobs=4']],
+  ])('a dump of distributed tables is restored: %s', async (database, options) => {
+    await (await node.session()).query(`CREATE DATABASE ${database}`);
+    for (const option of options) await run('pg_restore', option, `--dbname=${database}`, archive);
+    expect(await run('pg_dump', database)).toBe(await run('pg_dump', 'dumped'));
+    const there = await other.session({ database });
+    const indexes =
+      "SELECT string_agg(indexrelid::regclass::text || indisvalid, ',' ORDER BY indexrelid::regclass::text) FROM pg_index WHERE indexrelid::regclass::text !~ '^pg_'";
+    expect(await valueOf(there, indexes)).toBe(await valueOf(await node.session('dumped'), indexes));
+    expect(await outcomeOf(there.query('INSERT INTO u VALUES (1)'))).toBe('23505');
+  });
+
+  test('logical backups have the storage parameters', async () => {
+    const tables = ['plain', 't', 't_p0', 't_p1', 'u'].map((table) => ({
+      schema: 'public',
+      table,
+      hasRows: true,
+    }));
+    const plain = "ALTER TABLE public.plain SET (fillfactor = '60', autovacuum_enabled = 'off')";
+    const [whole, ...parts] = ['t', 't_p0', 't_p1'].map(
+      (name) => `ALTER TABLE public.${name} SET (fillfactor = '70')`,
+    );
+    await withTextSession(
+      { ...node.address, database: 'dumped' },
+      AbortSignal.timeout(30_000),
+      async (session) => {
+        expect(await storageParametersOf(session, tables, 'distributed')).toEqual([plain, whole]);
+        expect(await storageParametersOf(session, tables, 'partitioned')).toEqual([...parts, plain]);
+      },
+    );
+  });
+
+  test('the other node waits for the advisory lock of a crashed one', async () => {
+    await expectLockUntilCommit(await other.session());
+  });
+});
