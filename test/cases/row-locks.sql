@@ -202,3 +202,36 @@ begin; update t set k = k + 10, n = n * 2
 B: delete from t where id > 2
 commit
 B: select * from t
+
+-- case: do-nothing-takes-no-lock
+create table t (id int primary key, code int unique, n int); insert into t select g, g, 0 from generate_series(1, 4) g
+begin; select * from t where id = 1 for update; insert into t values (2, 9, 0), (9, 3, 0) on conflict do nothing
+B: insert into t values (1, 1, 1) on conflict do nothing -- at once
+B: insert into t values (1, 1, 1), (5, 5, 5) on conflict (code) do nothing returning id -- at once
+B: delete from t where id in (2, 3) -- at once
+insert into t values (6, 6, 0)
+B: begin; insert into t values (6, 6, 1) on conflict do nothing
+commit
+update t set n = 2 where id = 6 -- at once
+B: commit
+
+-- case: upsert-locks-as-its-assignments-need
+create table t (id int primary key, code int unique, n int); insert into t select g, g, 0 from generate_series(1, 4) g
+begin; insert into t values (9, 1, 1) on conflict (code) do update set n = 1; insert into t values (2, 2, 1) on conflict (id) do update set code = 2
+B: select id from t for key share skip locked
+B: insert into t values (9, 1, 1) on conflict (code) do update set n = 5
+delete from t where id = 1 -- at once
+commit
+B: select * from t
+
+-- case: statement-sees-one-moment
+create table t (id int primary key, code int unique, n int); insert into t select g, g, 0 from generate_series(1, 4) g
+create table u (id int primary key, n int); create table log (n int); insert into u select id, 1 from t
+begin; select pg_advisory_xact_lock(1); update t set n = 5; update u set n = 5
+B: begin; insert into log values (1); select (select sum(n) from t), pg_advisory_xact_lock(1), (select sum(n) from u); commit
+commit
+B: select 1
+begin; update t set n = 6; update u set n = 6
+B: update t set n = n + (select n from u where u.id = t.id)
+commit
+B: select * from t

@@ -15,6 +15,7 @@
 #include "read/snapshot_rows.h"
 #include "remote/transactions/isolation.h"
 #include "table/mirrors.h"
+#include "table/row_stamps.h"
 
 /* Rows in one portion. With far more, MySQL's optimizer would give up on searching for each of them. */
 #define PORTION 1000
@@ -26,7 +27,6 @@ struct KlusterValueReader
 	int count;
 	KlusterCodec **codecs; /* NULL for the number of a row */
 	List *results;		   /* that have more rows */
-	HTAB *seen;			   /* NULL: there are no duplicates, or they do not matter */
 };
 
 const KlusterNewestQuery *kluster_newest_queries = NULL;
@@ -215,7 +215,7 @@ kluster_next_values(KlusterValueReader *reader)
 			continue;
 		}
 		text = row_text(reader, values, lengths);
-		if (text != NULL && (reader->seen == NULL || kluster_note(reader->seen, text, (int) strlen(text))))
+		if (text != NULL)
 			texts = lappend(texts, text);
 	}
 	MemoryContextSwitchTo(caller);
@@ -261,16 +261,15 @@ kluster_raise_concurrent_update(void)
 					errmsg("could not serialize access due to concurrent update")));
 }
 
-/* What follows the first column of a query for the rows. `*` leaves out the number of a row. */
+/* What follows the first column of a query for the rows. `*` leaves out the number and the stamps of a row. */
 static char *
-compared_text(const KlusterRows *rows, KlusterLocking locking)
+compared_text(const KlusterRows *rows)
 {
-	char *named =
-		names_of(rows->relid, locking == KLUSTER_LOCK_KEY ? kluster_unique_columns(rows->relid) : NULL);
+	char *named = names_of(rows->relid, NULL);
 
-	return psprintf("%s%s%s FROM %s WHERE %s", named[0] == '\0' ? "" : ",", named,
-					locking == KLUSTER_LOCK_KEY ? "" : psprintf(",%s.*", rows->alias), rows->table,
-					rows->condition);
+	return psprintf("%s%s%s,%s.* FROM %s WHERE %s", named[0] == '\0' ? "" : ",", named,
+					kluster_table(rows->relid)->has_stamps ? "," KLUSTER_BIRTH "," KLUSTER_ROW_VERSION : "",
+					rows->alias, rows->table, rows->condition);
 }
 
 /* Adds each row to the sum that its first column names. */
@@ -292,12 +291,11 @@ kluster_lock_unchanged(const KlusterRows *rows, KlusterLocking locking, const ch
 	KlusterConnection *connection = kluster_connection(rows->shard, KLUSTER_WRITE);
 	const char *hint =
 		kluster_has_row_keys(rows->relid) ? psprintf("/*+ %s */ ", kluster_key_hint(rows)) : "";
-	char *compared = compared_text(rows, locking);
+	char *compared = compared_text(rows);
 	KlusterRowSum sums[2] = {{0, 0}, {0, 0}};
 
 	kluster_require_table_in_snapshot(rows->relid, rows->shard);
-	if (locking == KLUSTER_LOCK_KEY)
-		kluster_note_key_share(rows->shard);
+
 	read_sums(connection,
 			  psprintf("(SELECT %s0%s) UNION ALL (SELECT %s1%s%s)", hint, compared, hint, compared, clause),
 			  sums);

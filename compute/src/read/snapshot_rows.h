@@ -36,7 +36,7 @@ extern bool kluster_has_row_keys(Oid relid);
 /* Its columns, as "`a`,`b`". */
 extern char *kluster_key_names(Oid relid);
 
-/* The attribute numbers of the columns in unique keys, which FOR KEY SHARE protects. */
+/* The attribute numbers of the columns in unique keys. */
 extern Bitmapset *kluster_unique_columns(Oid relid);
 
 /* Reads values of some columns in portions. */
@@ -60,8 +60,7 @@ extern char *kluster_key_hint(const KlusterRows *rows);
 typedef enum KlusterLocking
 {
 	KLUSTER_LOCK_FOR_CHANGE,
-	KLUSTER_LOCK_ROW,
-	KLUSTER_LOCK_KEY /* other columns may have changed */
+	KLUSTER_LOCK_ROW
 } KlusterLocking;
 
 /*

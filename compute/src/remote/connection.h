@@ -29,9 +29,8 @@ typedef struct KlusterResult KlusterResult;
 
 typedef enum KlusterAccess
 {
-	KLUSTER_READ,	/* SELECT without locks */
-	KLUSTER_INSERT, /* INSERT of given rows, by kluster_execute_later() */
-	KLUSTER_WRITE	/* everything else that changes or locks rows */
+	KLUSTER_READ, /* SELECT without locks */
+	KLUSTER_WRITE /* everything that changes or locks rows */
 } KlusterAccess;
 
 /*

@@ -25,6 +25,7 @@
 #include "read/system_column.h"
 #include "table/mirrors.h"
 #include "table/table_shape.h"
+#include "write/duplicates.h"
 #include "write/inner_changes.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
@@ -205,8 +206,7 @@ prepare_conflicts(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *targe
 		prepare_searches(modify, arbiters);
 		if (kluster_has_proposals(plan))
 			prepare_searcher(modify, arbiters);
-		if (IsolationUsesXactSnapshot())
-			prepare_conditions(modify, arbiters);
+		prepare_conditions(modify, arbiters);
 		return;
 	}
 	if (arbiters == NIL)
@@ -367,7 +367,7 @@ add_conditions(KlusterModify *modify, TupleTableSlot *slot)
 	List *texts = NIL;
 	ListCell *cell;
 
-	if (modify->compared == NIL)
+	if (modify->compared == NIL || !IsolationUsesXactSnapshot())
 		return;
 	foreach(cell, modify->compared)
 	{
@@ -527,9 +527,7 @@ send_locking(KlusterModify *modify, bool is_attempt)
 		kluster_append_duplicate_failure(&modify->statement, column);
 	change.sql = modify->statement.data;
 	stored = kluster_change(&change);
-	resetStringInfo(&modify->statement);
-	forget_searches(modify->conflicts);
-	modify->rows = 0;
+	kluster_forget_attempt(modify);
 	return stored;
 }
 
@@ -553,6 +551,14 @@ kluster_add_to_attempt(KlusterModify *modify, TupleTableSlot *row)
 {
 	append_row(modify, &modify->claim, row);
 	return is_full(modify);
+}
+
+void
+kluster_forget_attempt(KlusterModify *modify)
+{
+	resetStringInfo(&modify->statement);
+	forget_searches(modify->conflicts);
+	modify->rows = 0;
 }
 
 bool
@@ -592,12 +598,15 @@ store_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot)
 {
 	KlusterModify *modify = kluster_inserter(target);
 	KlusterFate fate = modify->proposal == NULL ? KLUSTER_UNDECIDED : modify->proposal->fate;
+	bool exists = fate == KLUSTER_EXISTS;
 
 	if (modify->proposal == NULL)
 		kluster_check_new_row(modify, target, slot);
 	if (modify->upsert != NULL)
 		return kluster_upsert(modify, target, slot);
-	if (fate == KLUSTER_EXISTS || is_excluded(modify, slot))
+	if (fate == KLUSTER_UNDECIDED)
+		kluster_find_duplicates(modify, &slot, 1, &exists);
+	if (exists || is_excluded(modify, slot))
 		return NULL;
 	if (!modify->collects)
 	{
@@ -663,11 +672,16 @@ kluster_insert_batch(EState *estate, ResultRelInfo *target, TupleTableSlot **slo
 {
 	KlusterModify *modify = target->ri_FdwState;
 	HTAB *seen = modify->searched == NIL ? NULL : kluster_make_digests();
+	bool *exists = palloc0(sizeof(bool) * *count);
 	uint64 stored = 0;
 
 	for (int i = 0; i < *count; i++)
-	{
 		kluster_check_row(modify, target, slots[i], estate);
+	kluster_find_duplicates(modify, slots, *count, exists);
+	for (int i = 0; i < *count; i++)
+	{
+		if (exists[i])
+			continue;
 		if (seen != NULL && !stays_traceable(modify, seen, slots[i]))
 			stored += kluster_send_rows(modify);
 		append_row(modify, &modify->insert, slots[i]);
@@ -679,6 +693,7 @@ kluster_insert_batch(EState *estate, ResultRelInfo *target, TupleTableSlot **slo
 	}
 	stored += kluster_send_rows(modify);
 	hash_destroy(seen);
+	pfree(exists);
 	*count = (int) stored;
 	return stored > 0 ? slots : NULL;
 }

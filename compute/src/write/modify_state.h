@@ -28,7 +28,7 @@ typedef struct KlusterModify
 	KlusterConflicts *conflicts;	  /* ON CONFLICT; NULL: without */
 	List *arbiters;					  /* indexes that it names; NIL: all */
 	List *searched;					  /* KlusterArbiters for KlusterConflicts.searches */
-	List *compared;					  /* those for KlusterConflicts.conditions */
+	List *compared;					  /* those for KlusterConflicts.conditions and duplicates.h */
 	struct KlusterUpsert *upsert;	  /* DO UPDATE; NULL: DO NOTHING, or without */
 	struct KlusterArbiter *searcher;  /* finds the existing rows of proposals; NULL: none */
 	struct KlusterProposal *proposal; /* for the row that comes next; NULL: it was not read ahead */
@@ -112,6 +112,9 @@ extern bool kluster_add_to_attempt(KlusterModify *modify, TupleTableSlot *row);
 
 /* Stores all added rows. If a key refuses one, it stores none and returns false; an existing row is locked then. */
 extern bool kluster_attempt_rows(KlusterModify *modify);
+
+/* After an error of that function. */
+extern void kluster_forget_attempt(KlusterModify *modify);
 
 /*
  * Sends the collected rows. Returns how many were or will be stored: without possible conflicts, the shard

@@ -2,28 +2,37 @@
  * proposal_search.c: locks the existing rows of many proposals, and inserts the others.
  *
  * PostgreSQL takes these locks in the order of the rows, so upserts of sorted rows never wait for each other in a circle. Here they can.
- * Therefore both statements count as inserts (journal.h): after a deadlock they are repeated, if the transaction has only inserted rows
- * on the shard before.
+ * So after a deadlock both are repeated, if the transaction had done nothing on the shard before.
  */
 #include "postgres.h"
 
+#include <mysqld_error.h>
+
 #include "access/htup_details.h"
+#include "access/xact.h"
 #include "executor/executor.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "base/caught.h"
 #include "base/quote.h"
 #include "read/row_digest.h"
 #include "read/snapshot_rows.h"
-#include "remote/statements/journal.h"
+#include "remote/connections/failure.h"
+#include "remote/connections/settle.h"
 #include "remote/transactions/isolation.h"
+#include "remote/transactions/transaction.h"
 #include "table/mirrors.h"
 #include "write/arbiter.h"
+#include "write/duplicates.h"
 #include "write/proposal.h"
 #include "write/stored_row.h"
+#include "write/upsert.h"
 
 /* Other sessions can insert further rows between each search and its INSERT. */
 #define MOST_SEARCHES 5
+
+#define MOST_DEADLOCKS 100
 
 /* Existing rows beyond this size are read again when their turn has come. */
 #define EXISTING_BYTES (8 * KLUSTER_STATEMENT_BYTES)
@@ -149,14 +158,13 @@ locking_text(const Search *search, const KlusterRows *rows, const char *index)
 static void
 lock_newest(Search *search, const KlusterRows *rows)
 {
-	KlusterConnection *connection = kluster_connection(rows->shard, KLUSTER_INSERT);
-	const char *locked = locking_text(search, rows, search->arbiter->index);
-	const char *sql = psprintf("%s%s", kluster_stored_row_select(search->modify), locked);
+	KlusterModify *modify = search->modify;
 
-	/* A query is only repeated before its rows begin. So a statement without rows takes the locks. */
-	if (connection->repeatable)
-		sql = psprintf("SELECT COUNT(*) INTO @kluster_locked FROM %s; %s", locked, sql);
-	take_rows(search, connection, sql);
+	kluster_lock_assigned_keys(modify, rows->condition);
+	take_rows(search, kluster_connection(rows->shard, KLUSTER_WRITE),
+			  psprintf("%s%s%s", kluster_stored_row_select(modify),
+					   kluster_existing_rows_text(modify, search->arbiter, rows->condition),
+					   search->locking));
 }
 
 /* As for a single row (upsert.c). */
@@ -179,6 +187,7 @@ lock_in_snapshot(Search *search, const KlusterRows *rows)
 		portion.condition =
 			psprintf("%s AND %s", keys, kluster_has_values(search->arbiter->columns, search->found));
 		(void) kluster_lock_unchanged(&portion, KLUSTER_LOCK_ROW, search->locking);
+		kluster_lock_assigned_keys(search->modify, portion.condition);
 	}
 }
 
@@ -240,36 +249,99 @@ store_missing(const Search *search, const List *missing)
 	return true;
 }
 
+/* For DO NOTHING: these need no locks. */
+static void
+leave_out_duplicates(Search *search)
+{
+	int count = list_length(search->proposals);
+	TupleTableSlot **rows = palloc(sizeof(TupleTableSlot *) * count);
+	bool *exists = palloc0(sizeof(bool) * count);
+	List *left = NIL;
+
+	for (int i = 0; i < count; i++)
+		rows[i] =
+			ExecStoreHeapTuple(((KlusterProposal *) list_nth(search->proposals, i))->row,
+							   MakeSingleTupleTableSlot(search->slot->tts_tupleDescriptor, &TTSOpsHeapTuple),
+							   false);
+	kluster_find_duplicates(search->modify, rows, count, exists);
+	for (int i = 0; i < count; i++)
+		if (exists[i])
+			((KlusterProposal *) list_nth(search->proposals, i))->fate = KLUSTER_EXISTS;
+		else
+			left = lappend(left, list_nth(search->proposals, i));
+	search->proposals = left;
+}
+
+static void
+search_and_store(Search *search)
+{
+	int refused = -1;
+
+	for (int i = 0; i < MOST_SEARCHES; i++)
+	{
+		List *missing = find_existing(search);
+
+		/* If no other session has inserted one of them, they violate a constraint. */
+		if (list_length(missing) == refused || store_missing(search, missing))
+			return;
+		refused = list_length(missing);
+	}
+}
+
+/* False after a deadlock, for which the shard has rolled the branch back. */
+static bool
+try_as_first_work(Search *search, KlusterConnection *connection)
+{
+	uint32 held = InterruptHoldoffCount;
+	MemoryContext caller = CurrentMemoryContext;
+	volatile bool is_done = false;
+	ListCell *cell;
+
+	PG_TRY();
+	{
+		search_and_store(search);
+		is_done = true;
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(caller);
+		if (geterrcode() != ERRCODE_T_R_DEADLOCK_DETECTED ||
+			kluster_error_code(connection) != ER_LOCK_DEADLOCK)
+			PG_RE_THROW();
+		kluster_dismiss_error(held);
+	}
+	PG_END_TRY();
+	if (is_done)
+		return true;
+	kluster_settle(connection, 0);
+	kluster_discard_branch(connection);
+	kluster_forget_attempt(search->modify);
+	foreach(cell, search->proposals)
+		((KlusterProposal *) lfirst(cell))->fate = KLUSTER_UNDECIDED;
+	return false;
+}
+
 void
 kluster_search_proposals(KlusterModify *modify, const List *proposals)
 {
 	Search search = begin_search(modify, proposals);
-	uint32 shard = kluster_reading_shard(modify->table->shard);
-	int refused = -1;
-	bool are_locked = false;
+	KlusterConnection *connection =
+		kluster_cached_connection(KLUSTER_DATA, kluster_reading_shard(modify->table->shard));
 	bool is_done = false;
+	bool is_first;
 	ListCell *cell;
 
 	kluster_before_change(modify);
-	kluster_require_snapshot(shard);
-	for (int i = 0; i < MOST_SEARCHES && !is_done; i++)
-	{
-		List *missing = find_existing(&search);
-		uint64 repetitions = kluster_connection(shard, KLUSTER_READ)->repetitions;
-
-		/* If no other session has inserted one of them, they violate a constraint. */
-		is_done = list_length(missing) == refused || store_missing(&search, missing);
-		are_locked = kluster_connection(shard, KLUSTER_READ)->repetitions == repetitions;
-		is_done = is_done && are_locked;
-		refused = are_locked ? list_length(missing) : -1;
-	}
-	/* From now on the statement relies on its locks. */
-	kluster_journal_close(kluster_connection(shard, KLUSTER_READ));
+	kluster_require_snapshot(connection->key.shard);
+	is_first = !connection->holds_locks && !IsolationUsesXactSnapshot() &&
+			   modify->table->shard != KLUSTER_ALL_SHARDS;
+	if (modify->upsert == NULL)
+		leave_out_duplicates(&search);
+	for (int i = 0; is_first && !is_done && i < MOST_DEADLOCKS; i++)
+		is_done = try_as_first_work(&search, connection);
+	if (!is_done)
+		search_and_store(&search);
 	foreach(cell, search.proposals)
-	{
-		KlusterProposal *proposal = lfirst(cell);
-
-		if (proposal->fate == KLUSTER_MISSING || (proposal->fate == KLUSTER_EXISTS && !are_locked))
-			proposal->fate = KLUSTER_UNDECIDED;
-	}
+		if (((KlusterProposal *) lfirst(cell))->fate == KLUSTER_MISSING)
+			((KlusterProposal *) lfirst(cell))->fate = KLUSTER_UNDECIDED;
 }

@@ -112,18 +112,25 @@ kluster_stored_identity(const KlusterModify *modify, KlusterIdentity *key, HeapT
 HeapTuple
 kluster_lock_stored_row(KlusterModify *modify, const char *condition)
 {
-	StringInfoData sql;
+	StringInfoData rows;
+
+	initStringInfo(&rows);
+	kluster_append_table(&rows, modify->table);
+	appendStringInfoString(&rows, condition);
+	return kluster_lock_stored_row_in(modify, rows.data);
+}
+
+HeapTuple
+kluster_lock_stored_row_in(KlusterModify *modify, const char *rows)
+{
+	const char *sql = psprintf("%s%s FOR UPDATE", kluster_stored_row_select(modify), rows);
 	KlusterResult *result;
 	char **fields;
 	unsigned long *lengths;
 	HeapTuple row = NULL;
 
-	initStringInfo(&sql);
-	appendStringInfoString(&sql, kluster_stored_row_select(modify));
-	kluster_append_table(&sql, modify->table);
-	appendStringInfo(&sql, "%s FOR UPDATE", condition);
-	result = kluster_query(kluster_connection(kluster_reading_shard(modify->table->shard), KLUSTER_WRITE),
-						   sql.data);
+	result =
+		kluster_query(kluster_connection(kluster_reading_shard(modify->table->shard), KLUSTER_WRITE), sql);
 	while (kluster_fetch(result, &fields, &lengths))
 		if (row == NULL)
 			row = kluster_form_stored_row(modify, fields, lengths);

@@ -11,6 +11,9 @@
 /* Locks and reads the row, into the current memory context; NULL if there is none. `condition` begins with " WHERE". */
 extern HeapTuple kluster_lock_stored_row(KlusterModify *modify, const char *condition);
 
+/* The same with all that follows FROM. */
+extern HeapTuple kluster_lock_stored_row_in(KlusterModify *modify, const char *rows);
+
 /* "SELECT ... FROM " for such rows, and a row of its result. Without a primary key, t_self is the number of the row. */
 extern const char *kluster_stored_row_select(KlusterModify *modify);
 extern HeapTuple

@@ -16,7 +16,6 @@
 #include "read/statistics/tally.h"
 #include "remote/connection.h"
 #include "remote/connections/failure.h"
-#include "remote/statements/journal.h"
 #include "table/mirrors.h"
 #include "table/options.h"
 #include "table/table_connection.h"
@@ -244,8 +243,7 @@ execute(const KlusterChange *change, uint32 shard, KlusterAccess access)
 			return execute_singly(change, shard);
 		kluster_fail(connection, sql);
 	}
-	if (access == KLUSTER_INSERT)
-		kluster_journal_insert(connection, sql);
+
 	kluster_blame(connection, NULL);
 	if (change->locks_duplicate && mysql_insert_id(kluster_mysql(connection)) == DUPLICATE_ID)
 		affected = 0;
@@ -316,7 +314,7 @@ static uint64
 change_all(const KlusterChange *change)
 {
 	uint32 shard = kluster_reading_shard(change->shard);
-	uint64 affected = execute(change, shard, change->is_attempt ? KLUSTER_INSERT : KLUSTER_WRITE);
+	uint64 affected = execute(change, shard, KLUSTER_WRITE);
 	KlusterChange certain = *change;
 
 	/* The first shard decides for all. */
@@ -382,12 +380,12 @@ insert_later(const KlusterChange *change)
 	if (change->shard != KLUSTER_ALL_SHARDS && may_be_cut(change->sql))
 	{
 		/* It may leave a note, so its answer is needed now. */
-		(void) execute(change, change->shard, KLUSTER_INSERT);
+		(void) execute(change, change->shard, KLUSTER_WRITE);
 		return;
 	}
 	if (change->shard != KLUSTER_ALL_SHARDS)
 	{
-		kluster_execute_later(connection_for(change, change->shard, KLUSTER_INSERT), change->sql);
+		kluster_execute_later(connection_for(change, change->shard, KLUSTER_WRITE), change->sql);
 		return;
 	}
 	(void) change_one(change, first);

@@ -26,6 +26,7 @@
 #include "constraints/index_guard.h"
 #include "read/deparse.h"
 #include "base/quote.h"
+#include "read/locking/locker.h"
 #include "read/snapshot_rows.h"
 #include "remote/transactions/isolation.h"
 #include "table/mirrors.h"
@@ -49,6 +50,7 @@ kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, const List *a
 	const ListCell *cell;
 
 	modify->batch = kluster_begin_batch(modify);
+	upsert->assigns_key = ExecUpdateLockMode(modify->estate, target) == LockTupleExclusive;
 	upsert->has_insert_triggers = target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_insert_after_row;
 	foreach(cell, arbiters)
 	{
@@ -62,6 +64,48 @@ kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, const List *a
 	upsert->touched = kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation));
 	modify->early = kluster_take_early_triggers(target);
 	return upsert;
+}
+
+/* A locking search in another index than the primary key would hold the entry there while it waits for the row. A row that is missed makes the INSERT fail. */
+char *
+kluster_existing_rows_text(KlusterModify *modify, const KlusterArbiter *arbiter, const char *condition)
+{
+	Oid relid = RelationGetRelid(modify->relation);
+	KlusterRows rows = kluster_rows_of(relid, condition);
+
+	if (!kluster_is_managed(relid) || arbiter->check != NULL)
+		return psprintf("%s WHERE %s", rows.table, condition);
+	if (strcmp(arbiter->index, "PRIMARY") == 0 || IsolationUsesXactSnapshot())
+		return psprintf("%s FORCE INDEX (%s) WHERE %s", rows.table, kluster_identifier(arbiter->index),
+						condition);
+	return psprintf(
+		"(SELECT %s FROM %s WHERE %s LIMIT %d) AS kluster_held STRAIGHT_JOIN %s FORCE INDEX (PRIMARY) USING (%s) WHERE %s",
+		kluster_key_names(relid), arbiter->table, condition, PG_INT32_MAX, rows.table,
+		kluster_key_names(relid), condition);
+}
+
+void
+kluster_lock_assigned_keys(KlusterModify *modify, const char *condition)
+{
+	KlusterRowLocker *locker;
+	KlusterFinder *finder;
+	const List *rows;
+
+	if (modify->upsert == NULL || !modify->upsert->assigns_key || !modify->table->has_key_lock)
+		return;
+	locker = kluster_row_locker(RelationGetRelid(modify->relation), "r0", LCS_FORUPDATE);
+	finder = kluster_find_rows(locker, &(KlusterRowSearch){.condition = condition});
+	while ((rows = kluster_next_found(finder)) != NIL)
+		kluster_lock_rows(locker, rows);
+}
+
+static HeapTuple
+lock_newest(KlusterModify *modify, const KlusterArbiter *arbiter)
+{
+	const char *condition = arbiter->key.data + strlen(" WHERE ");
+
+	kluster_lock_assigned_keys(modify, condition);
+	return kluster_lock_stored_row_in(modify, kluster_existing_rows_text(modify, arbiter, condition));
 }
 
 /*
@@ -84,7 +128,10 @@ lock_in_snapshot(KlusterModify *modify, const char *key, bool has_conflicted)
 	if (rows.condition != NULL)
 		row = kluster_lock_stored_row(modify, psprintf(" WHERE %s AND %s", rows.condition, condition));
 	if (row != NULL)
+	{
 		(void) kluster_lock_unchanged(&rows, KLUSTER_LOCK_ROW, " FOR UPDATE");
+		kluster_lock_assigned_keys(modify, rows.condition);
+	}
 	else if (has_conflicted && kluster_lock_stored_row(modify, key) != NULL)
 		kluster_raise_concurrent_update();
 	return row;
@@ -107,7 +154,7 @@ find_existing(KlusterModify *modify, TupleTableSlot *proposed, bool has_conflict
 		modify->upsert->arbiter = arbiter;
 		kluster_require_snapshot(kluster_reading_shard(modify->table->shard));
 		row = kluster_uses_snapshots() ? lock_in_snapshot(modify, arbiter->key.data, has_conflicted)
-									   : kluster_lock_stored_row(modify, arbiter->key.data);
+									   : lock_newest(modify, arbiter);
 		if (row != NULL)
 			return row;
 	}

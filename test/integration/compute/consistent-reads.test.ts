@@ -238,11 +238,11 @@ describe('snapshot isolation', () => {
     expect(await outcomeOf(a, 'SELECT seat.n, far.n FROM seat JOIN far USING (id)')).toBe('30|30');
   });
 
-  it('by default, a query reads two shards at one moment, and takes no snapshot for one shard', async () => {
+  it('by default, a query reads two shards at one moment, and takes no snapshot for one scan', async () => {
     const begun = async (): Promise<unknown> =>
       (await rowsAt(node, 1, "SHOW GLOBAL STATUS LIKE 'Com_xa_start'"))[0]?.['Value'];
     const before = await begun();
-    await a.query('SELECT (SELECT max(n) FROM seat), (SELECT max(id) FROM parent)');
+    await a.query('SELECT max(n) FROM seat');
     expect(await begun()).toBe(before);
     await a.query(
       'BEGIN; DECLARE c CURSOR FOR SELECT n FROM seat UNION ALL SELECT n FROM far UNION ALL SELECT n FROM far',

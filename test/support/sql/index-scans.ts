@@ -107,6 +107,9 @@ export const searches: readonly Scan[] = [
   { query: "SELECT count(*) FROM item WHERE state = 'new'", index: 'id_idx' },
 ];
 
+/** The statements that begin and end the snapshot of a query that reads a shard several times. */
+const snapshot = 5;
+
 export const firstRows: readonly Scan[] = [
   { query: 'SELECT id FROM item ORDER BY id DESC LIMIT {20} OFFSET {3}', index: 'pkey' },
   { query: 'SELECT name FROM item ORDER BY name LIMIT {20}', index: 'name_idx' },
@@ -145,7 +148,7 @@ export const firstRows: readonly Scan[] = [
   {
     query: 'SELECT EXISTS (SELECT FROM item WHERE price > {39}), EXISTS (SELECT FROM item WHERE grp = 9)',
     index: 'price_idx',
-    statements: 2,
+    statements: 2 + snapshot,
   },
   { query: 'SELECT score FROM item ORDER BY score DESC NULLS LAST LIMIT {20}', index: 'score_idx' },
   {
@@ -153,7 +156,7 @@ export const firstRows: readonly Scan[] = [
     index: 'created_id_idx',
   },
   { query: "SELECT id FROM item WHERE state = 'new' ORDER BY id LIMIT {10}", index: 'id_idx' },
-  { query: 'SELECT min(price), max(icu), max(seen) FROM item', index: 'price_idx', statements: 3 },
+  { query: 'SELECT min(price), max(icu), max(seen) FROM item', index: 'price_idx', statements: 3 + snapshot },
   {
     query: "SELECT id FROM item WHERE email ~ '7@' ORDER BY id LIMIT {5}",
     index: 'pkey',
@@ -197,7 +200,7 @@ export const belowOtherNodes: readonly Scan[] = [
     query:
       "SELECT id FROM item JOIN (VALUES ('user7@example.org'), ('user9@example.org')) AS v (e) ON lower(email) = e ORDER BY 1",
     index: 'lower_idx',
-    statements: 4,
+    statements: 1 + snapshot,
   },
   {
     query:

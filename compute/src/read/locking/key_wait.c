@@ -1,4 +1,4 @@
-/* key_wait.c: waits for the holders of FOR KEY SHARE. */
+/* key_wait.c: waits for locks on a second connection. */
 #include "postgres.h"
 
 #include <mysqld_error.h>
@@ -28,7 +28,9 @@
 typedef struct KeyWait
 {
 	const KlusterRowLocker *locker;
-	const char *rows; /* their condition */
+	const char *index;			 /* in which it waits ... */
+	LockClauseStrength strength; /* ... for this lock */
+	const char *rows;			 /* their condition */
 	TimestampTz since;
 	int64 patience; /* in ms */
 } KeyWait;
@@ -85,12 +87,12 @@ wait_in_turns(const KeyWait *wait, KlusterConnection *own, KlusterConnection *wa
 {
 	for (int turn = FIRST_TURN;; turn = Min(2 * turn, LONGEST_TURN))
 	{
-		const char *sql =
-			touch(wait, psprintf("/*+ MAX_EXECUTION_TIME(%d) */ ", turn), KLUSTER_KEY_LOCK, " FOR UPDATE");
+		const char *sql = touch(wait, psprintf("/*+ MAX_EXECUTION_TIME(%d) */ ", turn), wait->index,
+								kluster_lock_clause(wait->strength, LockWaitBlock));
 
 		if (kluster_execute_unless(waiter, sql, NULL, is_withdrawn) ||
 			kluster_error_code(waiter) == ER_LOCK_DEADLOCK ||
-			is_free(wait, own, KLUSTER_KEY_LOCK, LCS_FORUPDATE))
+			(wait->strength == LCS_FORUPDATE && is_free(wait, own, wait->index, wait->strength)))
 			return;
 		if (GetCurrentTimestamp() >= TimestampTzPlusMilliseconds(wait->since, wait->patience))
 			ereport(ERROR,
@@ -100,11 +102,15 @@ wait_in_turns(const KeyWait *wait, KlusterConnection *own, KlusterConnection *wa
 }
 
 static void
-wait_aside(const KeyWait *wait, KlusterConnection *own)
+wait_aside(KeyWait *wait, KlusterConnection *own)
 {
+	/* This also begins the branch, which gives the transaction its name. */
+	int64 seconds = (int64) kluster_number_of(kluster_value(own, "SELECT @@innodb_lock_wait_timeout"));
 	KlusterConnection *waiter = kluster_ddl_connection(wait->locker->shard);
 	const char *branch = psprintf("'%s', '" KLUSTER_WAITING_BRANCH "'", own->xid);
 	volatile bool has_ended = false;
+
+	wait->patience = LockTimeout > 0 ? LockTimeout : 1000 * seconds;
 
 	PG_TRY();
 	{
@@ -129,8 +135,9 @@ void
 kluster_await_key_sharers(const KlusterRowLocker *locker, const List *rows)
 {
 	KlusterConnection *own = kluster_connection(locker->shard, KLUSTER_WRITE);
-	KeyWait wait = {locker, kluster_found_condition(locker, rows, KLUSTER_WITH_BIRTH | KLUSTER_AS_RANGE),
-					GetCurrentTimestamp(), LockTimeout};
+	KeyWait wait = {locker, KLUSTER_KEY_LOCK, LCS_FORUPDATE,
+					kluster_found_condition(locker, rows, KLUSTER_WITH_BIRTH | KLUSTER_AS_RANGE),
+					GetCurrentTimestamp()};
 
 	for (int overtakings = 0; has_sharers(&wait, own); overtakings++)
 	{
@@ -139,9 +146,16 @@ kluster_await_key_sharers(const KlusterRowLocker *locker, const List *rows)
 			kluster_execute(own, touch(&wait, "", KLUSTER_KEY_LOCK, " FOR UPDATE"), NULL);
 			return;
 		}
-		if (wait.patience == 0)
-			wait.patience =
-				1000 * (int64) kluster_number_of(kluster_value(own, "SELECT @@innodb_lock_wait_timeout"));
+
 		wait_aside(&wait, own);
 	}
+}
+
+void
+kluster_await_writers(const KlusterRowLocker *locker, const List *rows)
+{
+	KeyWait wait = {locker, "PRIMARY", LCS_FORSHARE, kluster_found_condition(locker, rows, KLUSTER_AS_RANGE),
+					GetCurrentTimestamp()};
+
+	wait_aside(&wait, kluster_connection(locker->shard, KLUSTER_WRITE));
 }

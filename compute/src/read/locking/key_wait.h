@@ -1,9 +1,4 @@
-/*
- * key_wait.h: waits for the holders of FOR KEY SHARE, before FOR UPDATE takes the row.
- *
- * They may still update the row, so the waiter must not hold it. Nor may it get the entry first, because the holder of the row may still
- * delete it. InnoDB keeps each lock for which it has waited. So another connection waits.
- */
+/* key_wait.h: waits for locks without getting them. InnoDB keeps each lock for which it has waited, so another connection waits. */
 #ifndef KLUSTER_KEY_WAIT_H
 #define KLUSTER_KEY_WAIT_H
 
@@ -11,7 +6,13 @@
 
 #include "read/locking/locker.h"
 
-/* Returns when no other transaction shares the keys of the KlusterFoundRows. */
+/*
+ * Returns when no other transaction has FOR KEY SHARE on the KlusterFoundRows. Those may still update a row, so FOR UPDATE must not hold it meanwhile. Nor may it
+ * get the entry first, because the holder of the row may still delete it.
+ */
 extern void kluster_await_key_sharers(const KlusterRowLocker *locker, const List *rows);
+
+/* For rows that other transactions have changed: returns when these have ended. */
+extern void kluster_await_writers(const KlusterRowLocker *locker, const List *rows);
 
 #endif

@@ -145,13 +145,9 @@ struct KlusterConnection
 	ErrorData *failure; /* of a statement of an outer level, raised in a subtransaction; NULL: none */
 	int failure_level;	/* which has to be rolled back because of it */
 	KlusterPrepared prepared;
-	StringInfoData
-		inserts;		/* what was inserted, and the savepoints between (journal.c); data is NULL: nothing */
-	bool only_inserts;	/* nothing else was done */
-	bool repeatable;	/* nothing else was done before the statement at hand */
-	uint64 repetitions; /* of its inserts after a deadlock, which has released all other locks */
-	int level;			/* nesting level of the subtransaction that made it active */
-	int depth;			/* 1 + savepoints set */
+
+	int level; /* nesting level of the subtransaction that made it active */
+	int depth; /* 1 + savepoints set */
 	char xid[KLUSTER_XID_ROOM];
 	KlusterFootprint *footprint; /* NULL: none yet */
 };

@@ -31,7 +31,6 @@
 #include "remote/connections/wire.h"
 #include "remote/replicas/permission.h"
 #include "remote/statements/branch.h"
-#include "remote/statements/journal.h"
 
 /* The current transaction of this backend's branches; an empty name if there is none. */
 static KlusterGlobalTransaction current = {.name = ""};
@@ -145,7 +144,6 @@ append_key_checks(KlusterConnection *connection, StringInfo out)
 static void
 append_preamble(KlusterConnection *connection, int level, StringInfo out)
 {
-	char savepoint[32];
 
 	if (!connection->active)
 		return;
@@ -167,11 +165,7 @@ append_preamble(KlusterConnection *connection, int level, StringInfo out)
 		connection->depth = 1;
 	}
 	for (; connection->depth < level; connection->depth++)
-	{
-		snprintf(savepoint, sizeof(savepoint), "SAVEPOINT s%d", connection->depth + 1);
-		appendStringInfo(out, "%s; ", savepoint);
-		kluster_journal_savepoint(connection, savepoint);
-	}
+		appendStringInfo(out, "SAVEPOINT s%d; ", connection->depth + 1);
 }
 
 char *
@@ -234,7 +228,6 @@ kluster_forget_transaction(KlusterConnection *connection)
 	connection->doomed = false;
 	connection->gives_way = false;
 	kluster_forget_failure(connection);
-	kluster_journal_close(connection);
 	kluster_forget_footprint(connection);
 	connection->prepared = KLUSTER_NOT_PREPARED;
 	connection->level = 0;

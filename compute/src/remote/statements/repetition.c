@@ -1,12 +1,11 @@
 /*
- * repetition.c: repeats work after a failover of a shard, and after a deadlock (journal.c).
+ * repetition.c: repeats work after a failover of a shard.
  */
 #include "postgres.h"
 
 #include <mysqld_error.h>
 
 #include "access/xact.h"
-#include "common/pg_prng.h"
 #include "miscadmin.h"
 #include "utils/timestamp.h"
 
@@ -23,69 +22,6 @@
 
 /* In ms; pause before a refused statement is sent again. A new topology ends the pause. */
 #define RETRY_MILLISECONDS 200
-
-/* In ms; after repeated deadlocks for this time, an error is raised. */
-#define MOST_MILLISECONDS 30000
-
-/* In µs; maximum pause. It is random, so that the same transactions do not conflict again. */
-#define PAUSE_MICROSECONDS 20000L
-
-/* Repeats the inserts in a new branch. */
-static bool
-insert_again(KlusterConnection *connection, int depth)
-{
-	char *text;
-	bool done;
-
-	if (connection->inserts.data == NULL || connection->inserts.len == 0)
-		return true;
-	text = kluster_with_preamble(connection, connection->inserts.data, 1);
-	done = kluster_try_execute(connection, text, 0);
-	pfree(text);
-	connection->depth = depth;
-	return done;
-}
-
-bool
-kluster_may_repeat_inserts(KlusterConnection *connection)
-{
-	return connection->repeatable && connection->begun && kluster_error_code(connection) == ER_LOCK_DEADLOCK;
-}
-
-bool
-kluster_repeat_inserts(KlusterConnection *connection, TimestampTz *since)
-{
-	int depth = connection->depth;
-
-	if (!kluster_may_repeat_inserts(connection))
-		return false;
-	if (*since == 0)
-		*since = GetCurrentTimestamp();
-	/* Until everything is repeated: after an error, the transaction must not continue without its inserts. */
-	connection->doomed = true;
-	do
-	{
-		if (TimestampDifferenceExceeds(*since, GetCurrentTimestamp(), MOST_MILLISECONDS))
-			break;
-		kluster_undo_branch(connection);
-		connection->begun = false;
-		connection->depth = 0;
-		if (connection->mysql == NULL)
-			break;
-		pg_usleep((long) (pg_prng_double(&pg_global_prng_state) * PAUSE_MICROSECONDS));
-		CHECK_FOR_INTERRUPTS();
-		if (insert_again(connection, depth))
-		{
-			connection->doomed = false;
-			connection->repetitions++;
-			return true;
-		}
-	} while (connection->mysql != NULL && kluster_error_code(connection) == ER_LOCK_DEADLOCK);
-	ereport(ERROR, (errcode(ERRCODE_T_R_DEADLOCK_DETECTED),
-					errmsg("%s: a deadlock with other transactions", connection->label),
-					errdetail("The rows that this transaction had inserted could not be inserted again."),
-					errhint("Roll the transaction back, and run it again.")));
-}
 
 /* Can the statement succeed later or on another server? */
 static bool
@@ -125,8 +61,7 @@ prepare_repetition(KlusterConnection *connection, bool first, TimestampTz *since
 	}
 	if (!kluster_serves_client(connection) || (connection->gives_way && !gives_way(connection, first)))
 		return false;
-	if (kluster_repeat_inserts(connection, since))
-		return true;
+
 	if (!first || !is_passing(code) || connection->patience > 0)
 		return false;
 	if (*since == 0)

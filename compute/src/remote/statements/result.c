@@ -39,8 +39,7 @@ struct KlusterResult
 	bool first;		   /* nothing is lost when it is sent again */
 	TimestampTz since; /* time of the first repetition; 0: none */
 	int columns;
-	bool started;	/* the server answered: columns are known */
-	bool delivered; /* some rows */
+	bool started; /* the server answered: columns are known */
 	bool ended;
 	bool is_series; /* the rows of all its statements count, not only those of the first */
 	bool busy;		/* its rows are being read: an error meanwhile means that the others are lost */
@@ -236,19 +235,6 @@ fetch_stored(KlusterResult *result, char ***values, unsigned long **lengths)
 	return KLUSTER_ROW;
 }
 
-/* MySQL reports a deadlock only when the first row is read, after the columns. */
-static bool
-repeats_before_rows(KlusterResult *result)
-{
-	KlusterConnection *connection = result->connection;
-
-	if (result->delivered || !kluster_may_repeat_inserts(connection))
-		return false;
-	kluster_release_rows(connection);
-	connection->in_reply = false;
-	return kluster_repeat_inserts(connection, &result->since);
-}
-
 /* After a failure of a replica, the statement can be sent again even if it has delivered rows. */
 static bool
 leaves_replica(KlusterResult *result)
@@ -302,7 +288,7 @@ read_row(KlusterResult *result, bool wait, char ***values, unsigned long **lengt
 	{
 		if (mysql_errno(connection->mysql) != 0)
 		{
-			if (!leaves_replica(result) && !repeats_before_rows(result))
+			if (!leaves_replica(result))
 				kluster_fail(connection, result->sql);
 			return read_again(result, wait, values, lengths);
 		}
@@ -311,7 +297,6 @@ read_row(KlusterResult *result, bool wait, char ***values, unsigned long **lengt
 		end_rows(result);
 		return KLUSTER_END;
 	}
-	result->delivered = true;
 	connection->reading.received++;
 	*values = outcome.row;
 	*lengths = mysql_fetch_lengths(connection->rows);

@@ -14,7 +14,6 @@
 #include "remote/connections/settle.h"
 #include "remote/connections/wire.h"
 #include "remote/statements/branch.h"
-#include "remote/statements/journal.h"
 #include "remote/statements/meter.h"
 #include "remote/statements/repetition.h"
 #include "remote/statements/result.h"
@@ -113,7 +112,6 @@ kluster_execute_later(KlusterConnection *connection, const char *sql)
 	if (!connection->begun)
 	{
 		kluster_execute(connection, sql, NULL);
-		kluster_journal_insert(connection, sql);
 		kluster_blame(connection, NULL);
 		return;
 	}
@@ -122,7 +120,6 @@ kluster_execute_later(KlusterConnection *connection, const char *sql)
 	caller = MemoryContextSwitchTo(TopMemoryContext);
 	connection->later = with_preamble(connection, sql, sql);
 	MemoryContextSwitchTo(caller);
-	kluster_journal_insert(connection, sql);
 	kluster_send(connection, connection->later, 0);
 }
 
@@ -143,13 +140,11 @@ keep_failure(KlusterConnection *connection)
 void
 kluster_await(KlusterConnection *connection)
 {
-	TimestampTz since = 0;
 	char *sql;
 
 	if (connection->later == NULL)
 		return;
-	/* The statement itself is part of the journal, so it was repeated too. */
-	if (kluster_receive(connection, 0) || kluster_repeat_inserts(connection, &since))
+	if (kluster_receive(connection, 0))
 	{
 		kluster_note_answer(connection);
 		kluster_forget_later(connection);

@@ -14,7 +14,6 @@
 #include "remote/connections/wire.h"
 #include "remote/replicas/permission.h"
 #include "remote/statements/branch.h"
-#include "remote/statements/journal.h"
 #include "remote/statements/result.h"
 #include "remote/transactions/isolation.h"
 #include "remote/transactions/snapshot.h"
@@ -45,7 +44,6 @@ connection_for(uint32 shard, KlusterAccess access)
 	kluster_require_snapshot(shard);
 	connection = kluster_reach(KLUSTER_DATA, shard);
 	check_alive(connection);
-	kluster_journal_access(connection, access);
 	if (access != KLUSTER_READ || IsolationUsesXactSnapshot())
 		kluster_activate(connection);
 	if (access != KLUSTER_READ)
@@ -192,7 +190,6 @@ roll_back_to(KlusterConnection *connection, void *argument)
 		kluster_settle(connection, kluster_cleanup_end());
 	if (connection->begun && connection->depth >= level)
 	{
-		kluster_journal_close(connection);
 		snprintf(sql, sizeof(sql), "ROLLBACK TO SAVEPOINT s%d", level);
 		if (connection->mysql == NULL || !kluster_try_execute(connection, sql, kluster_cleanup_end()))
 			connection->doomed = true;
