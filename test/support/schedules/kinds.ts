@@ -1,0 +1,103 @@
+import type { Schedule } from './generator.ts';
+import { cancel, waits, type Answer, type Event } from './side.ts';
+import { hasDeadlock } from './stage.ts';
+
+/** The first event in which the cluster differs. */
+export interface Difference {
+  readonly schedule: Schedule;
+  readonly before: readonly Event[];
+  readonly expected: Event;
+  readonly found: Event;
+}
+
+/** A statement with another answer. */
+interface Symptom extends Difference {
+  readonly statement: string;
+  readonly postgres: Answer;
+  readonly cluster: Answer;
+  /** The events of its transaction, and of the open transactions of the other sessions. */
+  readonly own: Transaction;
+  readonly others: readonly Transaction[];
+}
+
+type Transaction = readonly { readonly text: string; readonly answer: string }[];
+
+/** The statements of the session's present transaction, with their last answers on PostgreSQL. */
+function transactionOf({ before, expected }: Difference, session: number): Transaction {
+  let statements: { text: string; answer: string }[] = [];
+  for (const event of [...before, expected]) {
+    if (event.session === session && event.text !== cancel)
+      statements.push({ text: event.text, answer: waits });
+    const last = statements.at(-1);
+    if (last === undefined) continue;
+    last.answer = event.answers.get(session)?.text ?? last.answer;
+    const isLast = /^(?:commit|rollback)$/.test(last.text) || !has(statements, /^begin/);
+    if (isLast && last.answer !== waits && event !== expected) statements = [];
+  }
+  return statements;
+}
+
+const has = (transaction: Transaction, pattern: RegExp): boolean =>
+  transaction.some(({ text }) => pattern.test(text));
+const isSerializable = (transaction: Transaction): boolean => has(transaction, /serializable/);
+
+/** An error undoes the statements since the savepoint too. */
+function hasUndone(transaction: Transaction): boolean {
+  const start = transaction.findIndex(({ text }) => text === 'savepoint s');
+  const end = transaction
+    .slice(start)
+    .find(({ text, answer }) => /^(?:rollback to|release)/.test(text) || answer.startsWith('ERROR'));
+  return (
+    start >= 0 && end !== undefined && end.text !== 'release s' && !has(transaction, /^(?:commit|rollback)$/)
+  );
+}
+
+const meetsLock = ({ cluster, statement }: Symptom): boolean =>
+  [waits, 'ERROR 55P03', 'ERROR 40P01'].includes(cluster.text) || statement.includes('skip locked');
+
+/** The differences that do not fail a test. docs/sql-transactions.md names them for users. */
+const knownKinds: Readonly<Record<string, (symptom: Symptom) => boolean>> = {
+  'another victim of a deadlock': ({ expected, found }) =>
+    hasDeadlock(expected.answers) && hasDeadlock(found.answers),
+  'more 40001 in SERIALIZABLE': ({ own, cluster }) => isSerializable(own) && cluster.text === 'ERROR 40001',
+  'locks are kept after a rollback to a savepoint': (symptom) =>
+    meetsLock(symptom) && symptom.others.some(hasUndone),
+  'SERIALIZABLE waits for the locks with which it checks its reads': (symptom) =>
+    meetsLock(symptom) &&
+    [symptom.own, ...symptom.others].some(
+      (one) => isSerializable(one) && has(one, /^(?:insert|update|delete)/),
+    ),
+  'SERIALIZABLE fails earlier or only on PostgreSQL': ({ postgres }) =>
+    postgres.message?.includes('read/write dependencies') === true,
+};
+
+export const isKnown = (kind: string): boolean => kind in knownKinds;
+
+function symptomsOf(difference: Difference): readonly Symptom[] {
+  const transactions = [0, 1, 2].map((session) => transactionOf(difference, session));
+  return transactions.flatMap((own, session) => {
+    const [postgres, cluster] = [
+      difference.expected.answers.get(session),
+      difference.found.answers.get(session),
+    ];
+    if (postgres === undefined || cluster === undefined || postgres.text === cluster.text) return [];
+    const others = transactions.filter((other) => other !== own);
+    return [{ ...difference, statement: own.at(-1)?.text ?? '', postgres, cluster, own, others }];
+  });
+}
+
+const brief = ({ text }: Answer): string => (text === waits || text.startsWith('ERROR') ? text : 'answers');
+
+/** A known kind, or else a description by which similar differences are counted together. */
+export function kindOf(difference: Difference): string {
+  const symptoms = symptomsOf(difference);
+  const known = Object.entries(knownKinds).find(([, holds]) => symptoms.some(holds));
+  if (known !== undefined) return known[0];
+  return symptoms
+    .map(({ statement, postgres, cluster }) => {
+      const command = /on conflict|all_rows/.exec(statement)?.[0] ?? statement.split(' ')[0];
+      return `${command}: PostgreSQL ${brief(postgres)}, the cluster ${brief(cluster)}`;
+    })
+    .toSorted()
+    .join('; ');
+}

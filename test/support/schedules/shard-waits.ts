@@ -1,0 +1,42 @@
+import { closeMysql, MysqlSession, openMysql } from '../../../src/engines/mysql/session/connection.ts';
+import type { ComputeNode } from '../compute-node.ts';
+import { afterFile } from '../run/after-file.ts';
+
+/** The thread of a granted row lock may belong to another transaction, but each takes its table locks itself. */
+const transactions = `SELECT DISTINCT l.ENGINE_TRANSACTION_ID AS id, t.XID_GTRID AS name, t.XID_BQUAL <=> 'w' AS is_aside
+  FROM performance_schema.data_locks l LEFT JOIN performance_schema.events_transactions_current t
+    ON t.THREAD_ID = l.THREAD_ID AND t.STATE = 'ACTIVE' WHERE l.LOCK_TYPE = 'TABLE'`;
+
+const waits = `SELECT REQUESTING_ENGINE_TRANSACTION_ID AS waiter, BLOCKING_ENGINE_TRANSACTION_ID AS holder
+  FROM performance_schema.data_lock_waits`;
+
+/** A branch that waits aside (`key_wait.c`) soon lets others pass, and also waits for its own transaction. Neither counts. */
+async function waitersOn(shard: MysqlSession, index: number): Promise<readonly string[]> {
+  const pairs = await shard.query(waits);
+  if (pairs.length === 0) return [];
+  const known = new Map(
+    (await shard.query(transactions)).map(({ id, name, is_aside }) => [
+      String(id),
+      { name: String(name ?? `${index}:${String(id)}`), isAside: Number(is_aside) === 1 },
+    ]),
+  );
+  return pairs.flatMap((pair) => {
+    const [waiter, holder] = [known.get(String(pair['waiter'])), known.get(String(pair['holder']))];
+    return waiter === undefined || holder === undefined || holder.isAside || holder.name === waiter.name
+      ? []
+      : [waiter.name];
+  });
+}
+
+/** @returns a function that counts the transactions that wait for a row lock of another one */
+export async function watchShardWaits({ topology }: ComputeNode): Promise<() => Promise<number>> {
+  const { signal } = new AbortController();
+  const shards: MysqlSession[] = [];
+  for (const { host, port } of topology.shards.flatMap(({ nodes }) => nodes)) {
+    const address = { hostaddr: host, port, ...topology.account };
+    const link = await openMysql(address, signal);
+    afterFile(() => Promise.resolve(closeMysql(link)));
+    shards.push(new MysqlSession(address, signal, link));
+  }
+  return async () => new Set((await Promise.all(shards.map(waitersOn))).flat()).size;
+}
