@@ -288,7 +288,14 @@ typedef struct Nesting
 	Index depth;
 } Nesting;
 
-/* pg_dump reads the options of columns in a subquery. */
+static bool
+is_outermost_column(const Var *column, const Nesting *nesting, Oid catalog, AttrNumber number)
+{
+	return column != NULL && column->varlevelsup == nesting->depth && column->varattno == number &&
+		   rt_fetch(column->varno, nesting->outermost->rtable)->relid == catalog;
+}
+
+/* pg_dump reads the options of tables and columns in a subquery. */
 static Node *
 without_own_options(Node *node, void *argument)
 {
@@ -302,9 +309,13 @@ without_own_options(Node *node, void *argument)
 
 		return (Node *) query_tree_mutator((Query *) node, without_own_options, &inner, 0);
 	}
-	if (column == NULL || column->varlevelsup != nesting->depth ||
-		column->varattno != Anum_pg_attribute_attfdwoptions ||
-		rt_fetch(column->varno, nesting->outermost->rtable)->relid != AttributeRelationId)
+	if (is_outermost_column(column, nesting, ForeignTableRelationId, Anum_pg_foreign_table_ftoptions))
+	{
+		for (int stamps = KLUSTER_NO_STAMPS; stamps <= KLUSTER_INDEXED_STAMPS; stamps++)
+			node = without_element(node, psprintf(KLUSTER_STAMPS "=%d", stamps));
+		return node;
+	}
+	if (!is_outermost_column(column, nesting, AttributeRelationId, Anum_pg_attribute_attfdwoptions))
 		return expression_tree_mutator(node, without_own_options, argument);
 	foreach(cell, kluster_overflow_options())
 		node = without_element(node, lfirst(cell));
@@ -349,7 +360,7 @@ kluster_begin_dump_plan(Query *query, const char *text)
 		check_options(text);
 	if (query->commandType == CMD_SELECT && query->groupClause == NIL)
 		query->targetList = (List *) as_dumped((Node *) query->targetList, query);
-	if (strstr(text, "attfdwoptions") != NULL)
+	if (strstr(text, "attfdwoptions") != NULL || strstr(text, "ftoptions") != NULL)
 		hide_own_options(query);
 	if (query->commandType != CMD_SELECT)
 		return 0;

@@ -155,6 +155,7 @@ test('a dump with foreign data makes the same tables on the same shards in anoth
   await run('psql', ['-X', '-q', '-v', 'ON_ERROR_STOP=1', '-f', file], 'copy');
   expect(lines(await dump('copy'))).toEqual(lines(first));
   expect(first).toContain("PARTITION BY LIST (id)\nWITH (shard='2');");
+  expect(first).not.toContain("stamps '");
   await expect(run('psql', ['-c', 'DELETE FROM zone_2'], 'copy')).rejects.toThrow('violates foreign key');
   await compute.query('DROP DATABASE copy');
   await compute.query('DROP TABLE area, zone');
