@@ -15,8 +15,11 @@ export const leastMetadataConnections = 4000;
 /** The clients that a compute node with this max_connections accepts. */
 export const clientsOf = (limit: number): number => Math.max(1, limit - internalComputeConnections);
 
-/** max_connections of a storage node for the clients of all compute nodes. Each opens one connection to the shard. */
-export const storageConnections = (clients: number): number => clients + internalConnections;
+/** The max_connections that lets each client of all compute nodes reach a storage node. */
+export const leastStorageConnections = (clients: number): number => clients + internalConnections;
+
+/** Beside that of its transaction, a session can have a connection for snapshots of statements, and one for waits and DDL. */
+export const storageConnections = (clients: number): number => leastStorageConnections(3 * clients);
 
 /** A session keeps one connection for its commit decisions, and one for consistent reads. The rest is for managers. */
 export const metadataConnections = (clients: number): number => 2 * clients + 200;

@@ -169,7 +169,7 @@ describe('resize_cluster', { timeout }, () => {
     }
     const options = ['--cluster-id', '1', '--innodb-size', '128MB', '--max-connections', '60', '--dry-run'];
     const said = await succeeds(installation.home.directory, 'resize', ...options);
-    expect(said).toContain('innodb_buffer_pool_size from 32 MiB to 128 MiB, max_connections from 40 to 140');
+    expect(said).toContain('innodb_buffer_pool_size from 32 MiB to 128 MiB, max_connections from 80 to 380');
     expect(said).toMatch(
       /restart \S+ max_connections from 20 to 70, max_prepared_transactions from 20 to 70/,
     );
@@ -198,7 +198,7 @@ describe('resize_cluster', { timeout }, () => {
     expect(failures).toEqual([]);
     expect(await pids('storage')).toEqual(before);
     expect(await poolsMb()).toEqual([128]);
-    expect(await onStorage('@@max_connections')).toEqual([140]);
+    expect(await onStorage('@@max_connections')).toEqual([380]);
     expect(await onCompute('shared_buffers')).toEqual(['64MB', '64MB']);
     expect(await onCompute('max_prepared_transactions')).toEqual(['70', '70']);
     // The writers have left one connection of each pooler.
@@ -234,7 +234,7 @@ describe('resize_cluster', { timeout }, () => {
     expect(job).toMatchObject({ status: 'failed', error: { kind: 'job_cancelled' } });
     expect(job.error?.message).not.toContain('Not undone');
     expect(await poolsMb()).toEqual([128]);
-    expect(await onStorage('@@max_connections')).toEqual([140]);
+    expect(await onStorage('@@max_connections')).toEqual([380]);
     expect(await onCompute('max_connections')).toEqual(['70', '70']);
     await expectHealthy(installation.client);
   });
@@ -247,7 +247,7 @@ describe('resize_cluster', { timeout }, () => {
     // A switchover ends the transactions that are open on the old primary, one of each writer.
     expect(failures.length).toBeLessThanOrEqual(4);
     expect(await poolsMb()).toEqual([48]);
-    expect(await onStorage('@@max_connections')).toEqual([80]);
+    expect(await onStorage('@@max_connections')).toEqual([200]);
     await expectHealthy(installation.client);
   });
 
@@ -256,12 +256,12 @@ describe('resize_cluster', { timeout }, () => {
     if (comp === undefined) expect.fail('the cluster has no compute node');
     const paras = { ...address(comp), variable: 'max_connections', value: '100' };
     await installation.client.submit({ job_type: 'set_variable', paras });
-    expect(await onStorage('@@max_connections')).toEqual([140]);
+    expect(await onStorage('@@max_connections')).toEqual([380]);
     const all = { cluster_id: '1', machine_type: 'computer', variable: 'max_connections', value: '50' };
     await installation.done('set_cluster_variable', all);
     expect(await onCompute('max_connections')).toEqual(['50', '50']);
     expect(await onCompute('max_prepared_transactions')).toEqual(['50', '50']);
-    expect(await onStorage('@@max_connections')).toEqual([100]);
+    expect(await onStorage('@@max_connections')).toEqual([260]);
   });
 
   it('lets the doctor name a limit that is out of step, and repairs it', async () => {
@@ -283,7 +283,7 @@ describe('resize_cluster', { timeout }, () => {
     await installation.done('rebuild_node', { cluster_id: '1', shard_id: '2', rb_nodes: [address(replica)] });
     await installation.done('add_shards', { cluster_id: '1', shards: '1', nodes: '3' });
     expect(await poolsMb()).toEqual([48]);
-    expect(await onStorage('@@max_connections')).toEqual([140]);
+    expect(await onStorage('@@max_connections')).toEqual([380]);
     expect(await onCompute('shared_buffers')).toEqual(['64MB', '64MB', '64MB']);
     expect(await probe.rows('SELECT DISTINCT cpu_cores FROM comp_nodes')).toEqual([{ cpu_cores: 2 }]);
     expect(await probe.rows('SELECT DISTINCT cpu_cores FROM shard_nodes')).toEqual([{ cpu_cores: 0 }]);

@@ -1,6 +1,6 @@
 import { instanceName } from '../../core/ids.ts';
 import { throwIfAny, type Violation } from '../../core/errors/kluster-error.ts';
-import { mostConnections, storageConnections } from '../../core/limits.ts';
+import { mostConnections, leastStorageConnections } from '../../core/limits.ts';
 import type { NodeDemand } from '../../core/placement.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
 import type { Context } from '../clusters/orders.ts';
@@ -28,7 +28,7 @@ function connectionsForComps(
 ): readonly Violation[] {
   const clients = settings.max_connections ?? 0;
   const all = comps.length + more;
-  if (storageConnections(clients * all) <= mostConnections) return [];
+  if (leastStorageConnections(clients * all) <= mostConnections) return [];
   const rule = `must be less: the shards cannot accept ${String(clients)} connections from each of ${String(all)} compute nodes`;
   return [parasViolation('comps', more, rule, 70_110)];
 }

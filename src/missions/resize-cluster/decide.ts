@@ -1,4 +1,5 @@
 import type { InstanceSize } from '../../core/agent-protocol.ts';
+import { connectionsForFiles, leastStorageConnections } from '../../core/limits.ts';
 import { mysqlSizes } from '../../engines/mysql/profile.ts';
 import { sizeWithoutRestart, type BufferPool } from '../../engines/mysql/variables/buffer-pool.ts';
 import { postgresSizes } from '../../engines/postgres/configuration.ts';
@@ -47,7 +48,8 @@ function withSizes(
 export function decideStorage(server: Server, pool: BufferPool, goal: Goal): Decision {
   const { aspects, before, after, hasProxies } = goal;
   const { profile } = after;
-  const { bufferPoolMb, redoMb, maxConnections } = after.storage;
+  const { bufferPoolMb, redoMb } = after.storage;
+  const maxConnections = possibleConnections(server, after);
   const had = mysqlSizes({ profile, ...server.size });
   const onlyRises = hasProxies || aspects.connections === 'repair';
   const needed = mysqlSizes({ profile, maxConnections }).max_connections;
@@ -78,6 +80,14 @@ export function decideStorage(server: Server, pool: BufferPool, goal: Goal): Dec
     restarts: aspects.bufferPool && online === null,
     kept: dependent.filter((one) => stays(one) && one.persisted !== null && one.from > one.to),
   };
+}
+
+/** A server with few open files does without the room for further connections of each session. */
+function possibleConnections({ values }: Server, { storage, clients }: Goal['after']): number | undefined {
+  const possible = connectionsForFiles(values.get('open_files_limit') ?? Infinity);
+  return storage.maxConnections === undefined
+    ? undefined
+    : Math.min(storage.maxConnections, Math.max(possible, leastStorageConnections(clients)));
 }
 
 export function decideCompute(server: Server, { aspects, after }: Goal): Decision {

@@ -1,4 +1,4 @@
-import { clientsOf, metadataConnections, poolSize, storageConnections } from '../../core/limits.ts';
+import { clientsOf, metadataConnections, poolSize, leastStorageConnections } from '../../core/limits.ts';
 import { colonAddress } from '../../core/model.ts';
 import { groupBy } from '../../core/group-by.ts';
 import type { CompFacts, Facts } from './facts.ts';
@@ -35,7 +35,7 @@ export function compareLimits(facts: Facts, comps: readonly CompFacts[]): readon
           `${cluster} ${shard.name} node ${at}`,
           'max_connections',
           connections,
-          storageConnections(clients),
+          leastStorageConnections(clients),
         ),
       ),
     );

@@ -48,9 +48,9 @@ describe('the size of a buffer pool without a restart', () => {
 
 describe('the sizes that follow', () => {
   it('gives shards enough connections for many compute nodes with the default limit', () => {
-    expect(nodeSizing({ comps: 2 }).storage.maxConnections).toBeUndefined();
-    expect(nodeSizing({ comps: 3 }).storage.maxConnections).toBe(1190);
-    expect(nodeSizing({ comps: 2, extra_clients: 500 }).storage.maxConnections).toBe(1300);
+    expect(nodeSizing({ comps: 2 }).storage.maxConnections).toBe(2360);
+    expect(nodeSizing({ comps: 3 }).storage.maxConnections).toBe(3530);
+    expect(nodeSizing({ comps: 2, extra_clients: 500 }).storage.maxConnections).toBe(3860);
   });
 
   it('keeps the processor limits of both kinds of nodes apart, also in the memo', () => {
@@ -75,11 +75,11 @@ describe('a storage node', () => {
     const values = {
       innodb_buffer_pool_size: 512 * mb,
       innodb_redo_log_capacity: 1024 * mb,
-      max_connections: own ?? 220,
+      max_connections: own ?? 620,
       max_prepared_stmt_count: 1_048_576,
     };
     const persisted = new Map(own === undefined ? [] : [['max_connections', String(own)]]);
-    const server = { values: new Map(Object.entries(values)), persisted, size: { maxConnections: 220 } };
+    const server = { values: new Map(Object.entries(values)), persisted, size: { maxConnections: 620 } };
     const { settings } = decideStorage(server, { size: 512 * mb, chunk: 128 * mb, instances: 1 }, goal);
     return Object.fromEntries(settings.map(({ name, to }) => [name, to]));
   }
@@ -90,20 +90,20 @@ describe('a storage node', () => {
       innodb_redo_log_capacity: 4096 * mb,
     });
     expect(decide(goalOf({ max_connections: 9000 }))).toEqual({
-      max_connections: 18_020,
-      max_prepared_stmt_count: 1_537_707,
+      max_connections: 54_020,
+      max_prepared_stmt_count: 4_194_304,
     });
   });
 
   it("keeps an operator's limit unless it is too low, and the job is about connections", () => {
     expect(decide(goalOf({ max_connections: 200 }), 5000)).toEqual({});
-    expect(decide(goalOf({ max_connections: 200 }), 300)).toEqual({ max_connections: 420 });
-    expect(decide(goalOf({}), 100)).toEqual({ max_connections: 220 });
+    expect(decide(goalOf({ max_connections: 200 }), 300)).toEqual({ max_connections: 1220 });
+    expect(decide(goalOf({}), 100)).toEqual({ max_connections: 620 });
     expect(decide(goalOf({ cpu_cores: 1 }), 100)).toEqual({});
   });
 
   it('lowers its limit with that of the compute nodes, unless it has clients of proxies', () => {
-    expect(decide(goalOf({ max_connections: 50 }), 220)).toEqual({ max_connections: 120 });
+    expect(decide(goalOf({ max_connections: 50 }), 620)).toEqual({ max_connections: 320 });
     expect(decide(goalOf({ max_connections: 50 }, true))).toEqual({});
   });
 });

@@ -17,6 +17,7 @@ import { readShardedTables } from '../../../engines/postgres/sharded-tables.ts';
 import { defineMission } from '../../../jobs/mission.ts';
 import { serial } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
+import { raiseConnectionLimits } from '../../../missions/clusters/connection-limits.ts';
 import type { Context } from '../../../missions/clusters/orders.ts';
 import { failoverRetry } from '../../../missions/nodes/instances.ts';
 import { readShard } from '../../../missions/nodes/shard-now.ts';
@@ -59,6 +60,8 @@ export const rebuildIndexesMission = defineMission<Services>()({
         deadlineMs: indexDeadlineMs,
         retry: failoverRetry,
         async run(context) {
+          // Earlier versions have sized the shards for one connection of each session.
+          await raiseConnectionLimits(context, clusterId(cluster), false);
           for (const table of tables) await rebuild(context, cluster, table);
           return null;
         },
