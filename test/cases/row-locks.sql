@@ -235,3 +235,9 @@ begin; update t set n = 6; update u set n = 6
 B: update t set n = n + (select n from u where u.id = t.id)
 commit
 B: select * from t
+
+-- case: partitions-are-read-before-the-first-wait
+create table t (id int primary key, n int) partition by range (id); create table a partition of t for values from (0) to (5); create table b partition of t for values from (5) to (9); insert into t values (2, 0), (4, 1), (6, 0), (7, 1)
+begin; update t set n = 1 where id = 2; insert into t values (5, 0)
+B: begin; update t set n = 2 where id in (4, 7); update t set n = 1 where id = (select id from t where n = 0 order by id limit 1 for update) returning *; commit
+commit

@@ -137,9 +137,20 @@ require_utf8(void)
 							   GetDatabaseEncodingName())));
 }
 
-/*
- * Parameters that have a single value in the whole statement, or are used only when rows are checked again.
- */
+/* Without those that have no type, and so no value, such as the one by which PostgreSQL checks locked rows again. */
+static Bitmapset *
+parameters_of(const ForeignScanState *node)
+{
+	Bitmapset *parameters = NULL;
+
+	for (int i = -1; (i = bms_next_member(node->ss.ps.plan->allParam, i)) >= 0;)
+		if (node->ss.ps.subPlan != NIL ||
+			OidIsValid(list_nth_oid(node->ss.ps.state->es_plannedstmt->paramExecTypes, i)))
+			parameters = bms_add_member(parameters, i);
+	return parameters;
+}
+
+/* Parameters that have a single value in the whole statement, or are used only when rows are checked again. */
 static Bitmapset *
 steady_parameters(Plan *plan, Bitmapset *steady)
 {
@@ -172,7 +183,7 @@ depends_on_rows(ForeignScanState *node)
 	foreach(cell, statement->subplans)
 		if (lfirst(cell) != NULL && IsA(lfirst(cell), ModifyTable))
 			steady = steady_parameters(lfirst(cell), steady);
-	return !bms_is_subset(node->ss.ps.plan->allParam, steady);
+	return !bms_is_subset(parameters_of(node), steady);
 }
 
 static List *
@@ -557,7 +568,7 @@ kluster_start_plain_scans(EState *estate)
 	{
 		KlusterScan *scan = lfirst(cell);
 
-		if (can_start(scan) && bms_is_empty(scan->node->ss.ps.plan->allParam))
+		if (can_start(scan) && bms_is_empty(parameters_of(scan->node)))
 			start_early(scan);
 	}
 }

@@ -98,9 +98,8 @@ want_row(KlusterRowQueue *queue, TupleTableSlot *row, void *state)
 			changes_key(modify, target, row);
 }
 
-/* PostgreSQL raises an error for a row that a function of the statement has removed. */
 static bool
-is_removed_by_function(KlusterModify *modify, TupleTableSlot *row)
+is_changed_by_function(KlusterModify *modify, TupleTableSlot *row)
 {
 	StringInfoData identity;
 	bool is;
@@ -140,7 +139,7 @@ check_again(ModifyTableState *state, KlusterModify *found_by, TupleTableSlot *ro
 	return TupIsNull(row) ? NULL : row;
 }
 
-/* The changes of this transaction are left to changed_rows.h and inner_changes.h. */
+/* The changes of this transaction are left to changed_rows.h, which skips the row, and inner_changes.h, which raises an error. */
 static TupleTableSlot *
 pass_row(TupleTableSlot *row, void *state)
 {
@@ -151,10 +150,21 @@ pass_row(TupleTableSlot *row, void *state)
 		return row;
 	locked = modify->identity->locked = kluster_locked_candidate(modify->candidates, ctid_of(modify, row));
 	if (locked->outcome == KLUSTER_MISSED)
-		return is_removed_by_function(modify, row) ? row : NULL;
-	return !locked->has_changed || kluster_is_own_change(modify->candidates, locked)
-			   ? row
-			   : check_again(state, modify, row);
+		return is_changed_by_function(modify, row) ? row : NULL;
+	if (!locked->has_changed)
+		return row;
+	if (!kluster_is_own_change(modify->candidates, locked))
+	{
+		/* Without the WHERE of its other entries, the key says that another transaction has changed the row. */
+		if (modify->changed != NULL)
+			(void) kluster_set_add(modify->changed, locked->key, (int) strlen(locked->key));
+		return check_again(state, modify, row);
+	}
+	/* PostgreSQL then goes by the last change of the row, and not by the first. */
+	if (modify->changed != NULL && kluster_set_has(modify->changed, locked->key, (int) strlen(locked->key)) &&
+		is_changed_by_function(modify, row))
+		kluster_raise_triggered_change(modify->owner->operation);
+	return row;
 }
 
 /* Returns whether it has BEFORE triggers for rows. Their values are not known yet, so PostgreSQL goes by the assigned columns. */

@@ -171,11 +171,17 @@ kluster_require_unchanged(KlusterModify *modify, CmdType operation, const char *
 
 	if (kluster_is_inner_change(modify, condition) ||
 		(before != NULL && (now == NULL || !is_same_row(RelationGetDescr(modify->relation), before, now))))
-		ereport(
-			ERROR,
-			(errcode(ERRCODE_TRIGGERED_DATA_CHANGE_VIOLATION),
-			 errmsg("tuple to be %s was already modified by an operation triggered by the current command",
-					operation == CMD_DELETE ? "deleted" : "updated"),
-			 errhint(
-				 "Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.")));
+		kluster_raise_triggered_change(operation);
+}
+
+void
+kluster_raise_triggered_change(CmdType operation)
+{
+	ereport(
+		ERROR,
+		(errcode(ERRCODE_TRIGGERED_DATA_CHANGE_VIOLATION),
+		 errmsg("tuple to be %s was already modified by an operation triggered by the current command",
+				operation == CMD_DELETE ? "deleted" : "updated"),
+		 errhint(
+			 "Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.")));
 }

@@ -33,4 +33,6 @@ extern bool kluster_has_inner_changes(const KlusterModify *modify);
 extern void
 kluster_require_unchanged(KlusterModify *modify, CmdType operation, const char *condition, HeapTuple before);
 
+extern void kluster_raise_triggered_change(CmdType operation);
+
 #endif
