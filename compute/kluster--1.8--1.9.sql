@@ -95,6 +95,10 @@ CREATE FUNCTION kluster.large_object_is_left_over(oid) RETURNS boolean
 CREATE FUNCTION kluster.large_object_acl(rights text) RETURNS aclitem[]
 	AS 'MODULE_PATHNAME', 'kluster_large_object_acl' LANGUAGE C STRICT STABLE;
 
+-- src/constraints/orphans.c
+CREATE FUNCTION kluster.orphans(table_name regclass) RETURNS TABLE (constraint_name text, missing text)
+	AS 'MODULE_PATHNAME', 'kluster_orphans' LANGUAGE C STRICT VOLATILE;
+
 -- src/remote/transactions/exported_snapshot.h
 CREATE FUNCTION kluster.pg_export_snapshot() RETURNS text
 	AS 'MODULE_PATHNAME', 'kluster_export_snapshot' LANGUAGE C STRICT VOLATILE;

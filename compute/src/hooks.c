@@ -459,7 +459,10 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 	kluster_gate_utility(statement);
 	copied = kluster_refuse_local_utility(statement);
 	if (!kluster_is_defining())
+	{
+		kluster_settle_foreign_keys(statement);
 		kluster_refuse_ddl_with_pending(statement);
+	}
 	if (IsA(statement, CopyStmt))
 		kluster_keep_trigger_order_of_copy(castNode(CopyStmt, statement));
 	if (IsA(statement, ConstraintsSetStmt))

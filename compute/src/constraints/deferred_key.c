@@ -13,15 +13,20 @@
 #include "catalog/pg_inherits.h"
 #include "commands/trigger.h"
 #include "lib/ilist.h"
+#include "tcop/utility.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/portal.h"
 #include "utils/syscache.h"
 
+#include "constraints/reference_known.h"
 #include "remote/connections/level.h"
 #include "constraints/deferred_key.h"
 #include "table/part.h"
+
+/* Checks that are prepared together. */
+#define MOST_PREPARED 200
 
 /* What SET CONSTRAINTS has said; a later one replaces an earlier one. */
 typedef struct Timing
@@ -168,6 +173,57 @@ static bool
 exists(const Pending *entry)
 {
 	return SearchSysCacheExists1(CONSTROID, ObjectIdGetDatum(entry->check->constraint));
+}
+
+/* `constraints`: NIL for all. One that was dropped in the meantime needs no check. A trigger finds that out itself. */
+static bool
+is_due(const Pending *entry, const List *constraints)
+{
+	return entry->checked_in == 0 &&
+		   (constraints == NIL || list_member_oid(constraints, entry->check->constraint)) &&
+		   (entry->check->is_trigger || exists(entry));
+}
+
+/* Prepares a due check together with those that follow it. Returns the place behind them. */
+static int
+prepare_from(int first, const List *constraints)
+{
+	const KlusterKeyCheck *check = ((Pending *) list_nth(pending, first))->check;
+	List *checks = NIL;
+	int count;
+
+	for (int i = first; check->prepare != NULL && i < Min(list_length(pending), first + MOST_PREPARED); i++)
+	{
+		const Pending *entry = list_nth(pending, i);
+
+		if (entry->check->prepare != check->prepare || !is_due(entry, constraints))
+			break;
+		checks = lappend(checks, entry->check);
+	}
+	count = checks == NIL ? 1 : check->prepare(checks);
+	list_free(checks);
+	return first + count;
+}
+
+void
+kluster_settle_foreign_keys(Node *statement)
+{
+	if (!IsTransactionState() || IsA(statement, ExecuteStmt) || IsA(statement, ExplainStmt) ||
+		(GetCommandLogLevel(statement) != LOGSTMT_DDL && !IsA(statement, TruncateStmt)))
+		return;
+	for (int i = 0, prepared = 0; i < list_length(pending); i++)
+	{
+		Pending *entry = list_nth(pending, i);
+
+		if (entry->check->prepare == NULL || !is_due(entry, NIL))
+			continue;
+		if (i >= prepared)
+			prepared = prepare_from(i, NIL);
+		if (!entry->check->finds(entry->check))
+			entry->checked_in = GetCurrentTransactionNestLevel();
+	}
+	kluster_forget_known_values(false);
+	kluster_forget_known_values(true);
 }
 
 bool
@@ -322,11 +378,10 @@ compare_pending(const ListCell *first, const ListCell *second)
 	return (one->number > other->number) - (one->number < other->number);
 }
 
-/* `constraints`: NIL for all. One that was dropped in the meantime needs no check. A trigger finds that out itself. */
 static void
 check_pending(const List *constraints)
 {
-	for (int i = 0, sorted = 0; i < list_length(pending); i++)
+	for (int i = 0, sorted = 0, prepared = 0; i < list_length(pending); i++)
 	{
 		Pending *entry;
 
@@ -337,10 +392,11 @@ check_pending(const List *constraints)
 			sorted = list_length(pending);
 		}
 		entry = list_nth(pending, i);
-		if (entry->checked_in == 0 &&
-			(constraints == NIL || list_member_oid(constraints, entry->check->constraint)) &&
-			(entry->check->is_trigger || exists(entry)))
-			check_now(entry);
+		if (!is_due(entry, constraints))
+			continue;
+		if (i >= prepared)
+			prepared = prepare_from(i, constraints);
+		check_now(entry);
 	}
 }
 
@@ -350,7 +406,8 @@ kluster_check_deferred_keys(Oid relid)
 	ListCell *cell;
 
 	foreach(cell, pending)
-		if (exists(lfirst(cell)) && concerns(lfirst(cell), relid))
+		if (exists(lfirst(cell)) && concerns(lfirst(cell), relid) &&
+			!(OidIsValid(relid) && ((Pending *) lfirst(cell))->check->prepare != NULL))
 			check_now(lfirst(cell));
 	if (!OidIsValid(relid))
 		pending = NIL;

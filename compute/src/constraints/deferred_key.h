@@ -1,7 +1,7 @@
 /*
  * deferred_key.h: keys that are DEFERRED, which means checked at the commit.
  *
- * reference_check.h keeps the values of deferred foreign keys.
+ * reference_later.h keeps the values of deferred foreign keys.
  *
  * MySQL does not check deferrable primary keys and unique constraints. The written values are always checked after the
  * statement (conflict_check.h). If there are duplicates and the key is deferred, they are checked again before the commit.
@@ -33,6 +33,9 @@ extern void kluster_end_round(EState *estate);
 /* Can something wait for the commit that comes before the deferred triggers of a new statement? */
 extern bool kluster_may_have_put_off(void);
 
+/* Before DDL: ends the deferred checks of foreign keys that hold already, so that only the others can be in its way. */
+extern void kluster_settle_foreign_keys(Node *statement);
+
 /* Raises PostgreSQL's error if a check or a trigger for changed rows of this table waits for the commit. */
 extern void kluster_refuse_with_pending(Oid relid, const char *command);
 
@@ -42,7 +45,7 @@ extern void kluster_refuse_ddl_with_pending(const Node *statement);
 /* Checks the values of a deferrable key after a statement. */
 extern void kluster_check_written_key(const KlusterWrittenKey *written);
 
-/* Checks the constraints of a table now, because it is changed next. InvalidOid: all, because the rows are committed next. */
+/* Checks the unique and exclusion constraints of a table now, because it is changed next. InvalidOid: all, because the rows are committed next. */
 extern void kluster_check_deferred_keys(Oid relid);
 
 /* Does a check of this constraint wait for the commit? */

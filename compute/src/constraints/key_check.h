@@ -6,9 +6,10 @@
 
 #include "postgres.h"
 
+#include "nodes/pg_list.h"
+
 /*
- * What is to be checked, with the names that the tables have on the shard now. A later ALTER TABLE can change
- * them in the catalogs before it changes them there. Each kind of constraint has more fields after these.
+ * Each kind of constraint has more fields after these.
  */
 typedef struct KlusterKeyCheck
 {
@@ -17,8 +18,11 @@ typedef struct KlusterKeyCheck
 	bool is_trigger;								  /* runs a function of a user (deferred_trigger.h) */
 	void (*run)(const struct KlusterKeyCheck *check); /* raises PostgreSQL's error if rows violate it */
 
-	/* Is it violated now? NULL for foreign keys and triggers. */
+	/* Is it violated now? NULL for triggers. */
 	bool (*finds)(const struct KlusterKeyCheck *check);
+
+	/* Only for foreign keys: speeds up the first of these checks, which come next. Returns their number. */
+	int (*prepare)(const List *checks);
 } KlusterKeyCheck;
 
 #endif

@@ -20,13 +20,4 @@ typedef struct KlusterKeySide
 
 extern KlusterKeySide kluster_key_side(Oid relid, const AttrNumber *columns, int count);
 
-/*
- * Copies `count` values such as (1,'x') from a text in which each ends with a zero byte. Returns them sorted, and
- * without duplicates; `count` becomes their number.
- */
-extern char **kluster_distinct_values(const StringInfoData *text, int *count);
-
-/* Appends the condition that the columns have one of the values. */
-extern void kluster_append_is_one_of(StringInfo sql, const KlusterKeySide *side, char **values, int count);
-
 #endif

@@ -9,18 +9,30 @@
 #include "catalog/pg_inherits.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
+#include "utils/datum.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/ruleutils.h"
 #include "utils/snapmgr.h"
 
 #include "base/relation_facts.h"
+#include "constraints/deferred_key.h"
 #include "constraints/reference.h"
+#include "read/row_digest.h"
 #include "read/snapshot_rows.h"
 #include "remote/transactions/commit_wait.h"
 #include "table/mirrors.h"
 #include "table/options.h"
 #include "table/table_shape.h"
+
+/* A session keeps so many plans. Further ones serve one statement. */
+#define MOST_PLANS 1000
+
+typedef struct KeptPlan
+{
+	KlusterRowDigest key; /* of its text and the types of its parameters */
+	SPIPlanPtr plan;
+} KeptPlan;
 
 static bool
 compares_bytes(Oid collation)
@@ -57,20 +69,73 @@ kluster_is_compared_by_shard(const KlusterForeignKeyEntry *key)
 	return is;
 }
 
-void
-kluster_await_referencing(const KlusterReference *reference)
+static List *
+shards_of(Oid relid)
 {
 	List *shards = NIL;
 	ListCell *cell;
 
-	if (kluster_is_compared_by_shard(reference->key))
-		return;
-	foreach(cell, find_all_inheritors(reference->key->relid, AccessShareLock, NULL))
+	foreach(cell, find_all_inheritors(relid, AccessShareLock, NULL))
 		if (kluster_is_managed(lfirst_oid(cell)))
 			shards =
 				list_append_unique_oid(shards, kluster_reading_shard(kluster_table(lfirst_oid(cell))->shard));
-	foreach(cell, shards)
+	return shards;
+}
+
+bool
+kluster_await_referencing_on(const KlusterReference *reference, uint32 shard)
+{
+	bool is_other = !kluster_is_sharded(reference->changed) ||
+					shard != kluster_reading_shard(kluster_table(reference->changed)->shard);
+
+	if (is_other)
+		kluster_await_prepared(shard);
+	else
+		kluster_await_recovered(shard);
+	return is_other;
+}
+
+void
+kluster_await_referencing(const KlusterReference *reference)
+{
+	ListCell *cell;
+
+	foreach(cell, shards_of(reference->key->relid))
+		(void) kluster_await_referencing_on(reference, lfirst_oid(cell));
+}
+
+void
+kluster_await_referenced(const KlusterReference *reference)
+{
+	ListCell *cell;
+
+	foreach(cell, shards_of(reference->key->referenced))
 		kluster_await_prepared(lfirst_oid(cell));
+}
+
+bool
+kluster_is_deferred_key(const KlusterForeignKeyEntry *key)
+{
+	return key->deferrable && kluster_is_deferred_now(key->constraint, key->deferred);
+}
+
+void
+kluster_pack_key_row(StringInfo out, const KlusterReference *reference, const KlusterKeyRow *row)
+{
+	for (int i = 0; i < reference->key->count; i++)
+	{
+		/* A value can point into a temporary table that is gone at the commit. */
+		Datum value = !row->nulls[i] && reference->lengths[i] == -1
+						  ? PointerGetDatum(PG_DETOAST_DATUM_PACKED(row->values[i]))
+						  : row->values[i];
+		char *end;
+
+		enlargeStringInfo(out, (int) datumEstimateSpace(value, row->nulls[i], reference->by_value[i],
+														reference->lengths[i]));
+		end = out->data + out->len;
+		datumSerialize(value, row->nulls[i], reference->by_value[i], reference->lengths[i], &end);
+		out->len = (int) (end - out->data);
+	}
 }
 
 static Oid
@@ -106,10 +171,14 @@ kluster_reference(Oid constraint, bool at_referenced)
 
 	reference->at_referenced = at_referenced;
 	reference->changed = at_referenced ? key->referenced : key->relid;
+	reference->array_at = -1;
+	reference->constraint = constraint;
 	reference->name = key->name;
 	for (int i = 0; i < 2 * key->count; i++)
 		reference->types[i] = get_atttype(reference->changed, (at_referenced ? key->referenced_columns
 																			 : key->columns)[i % key->count]);
+	for (int i = 0; i < key->count; i++)
+		get_typlenbyval(reference->types[i], &reference->lengths[i], &reference->by_value[i]);
 	while (kluster_is_for_referenced_partition(key))
 		key = kluster_read_foreign_key_entry(key->parent);
 	reference->key = key;
@@ -160,9 +229,9 @@ kluster_append_referencing(StringInfo out, const KlusterReference *reference, co
 			appendStringInfo(out, "%s IS NULL", column);
 			continue;
 		}
-		if (reference->takes_array)
+		if (i == reference->array_at)
 		{
-			appendStringInfo(out, "%s OPERATOR(pg_catalog.=) ANY ($1)", column);
+			appendStringInfo(out, "%s OPERATOR(pg_catalog.=) ANY ($%d)", column, i + 1);
 			continue;
 		}
 		generate_operator_clause(out, psprintf("$%d", i + 1), reference->types[i],
@@ -189,6 +258,27 @@ kluster_append_referenced(StringInfo out, const KlusterReference *reference)
 	}
 }
 
+static SPIPlanPtr
+plan_for(KlusterReference *reference, const char *text)
+{
+	static HTAB *plans = NULL;
+	HASHCTL control = {.keysize = sizeof(KlusterRowDigest), .entrysize = sizeof(KeptPlan)};
+	KlusterRowDigest key = kluster_row_digest(text, (int) strlen(text));
+	const KeptPlan *kept;
+	SPIPlanPtr plan;
+
+	key.low ^= kluster_row_digest((const char *) reference->types, sizeof(reference->types)).low;
+	if (plans == NULL)
+		plans = hash_create("kluster plans of foreign keys", 64, &control, HASH_ELEM | HASH_BLOBS);
+	kept = hash_search(plans, &key, HASH_FIND, NULL);
+	if (kept != NULL)
+		return kept->plan;
+	plan = SPI_prepare(text, 2 * reference->key->count, reference->types);
+	if (plan != NULL && hash_get_num_entries(plans) < MOST_PLANS && SPI_keepplan(plan) == 0)
+		((KeptPlan *) hash_search(plans, &key, HASH_ENTER, NULL))->plan = plan;
+	return plan;
+}
+
 static int
 expected_outcome(const KlusterReference *reference, KlusterReferenceQuery query)
 {
@@ -208,7 +298,7 @@ execute(KlusterReference *reference, KlusterReferenceQuery query, Datum *values,
 	int expected = expected_outcome(reference, query);
 
 	if (reference->plans[query] == NULL)
-		reference->plans[query] = SPI_prepare(text, 2 * reference->key->count, reference->types);
+		reference->plans[query] = plan_for(reference, text);
 	if (reference->plans[query] == NULL ||
 		SPI_execute_snapshot(reference->plans[query], values, nulls, InvalidSnapshot, InvalidSnapshot, false,
 							 false, query == KLUSTER_FIND_REFERENCING ? 1 : 0) != expected)

@@ -29,9 +29,13 @@ typedef struct KlusterReference
 {
 	const KlusterForeignKeyEntry *key; /* refers to the whole table, also if a partition of it was changed */
 	bool at_referenced;				   /* the changed table has the referenced rows */
-	bool takes_array;				   /* of values for its only column (reference_values.h) */
+	int array_at;	 /* the column for which its queries take an array (reference_values.h); -1: none */
+	bool only_reads; /* its searches lock nothing */
 	Oid changed;
-	char *name;								/* of the entry for the changed table */
+	Oid constraint; /* the entry for the changed table ... */
+	char *name;		/* ... and its name */
+	int16 lengths[INDEX_MAX_KEYS];
+	bool by_value[INDEX_MAX_KEYS];
 	Oid types[2 * INDEX_MAX_KEYS];			/* of its columns, and the same again for replacements */
 	char *texts[KLUSTER_REFERENCE_QUERIES]; /* NULL: not needed so far */
 	SPIPlanPtr plans[KLUSTER_REFERENCE_QUERIES];
@@ -54,17 +58,29 @@ typedef struct KlusterKeyChange
 /* `constraint`: the entry that names the changed table. */
 extern KlusterReference *kluster_reference(Oid constraint, bool at_referenced);
 
-/* Can a shard compare the columns at both ends of a key? Then a search for their rows waits for those of other transactions. */
+/* Can a shard compare the columns at both ends of a key?  */
 extern bool kluster_shard_compares(Form_pg_attribute own, Form_pg_attribute referenced);
 
 /* The same for all columns of a key. */
 extern bool kluster_is_compared_by_shard(const KlusterForeignKeyEntry *key);
 
 /*
- * Call it after referenced rows were changed, and before the rows that refer to them are searched. Where that search does not wait,
- * this waits for transactions that have just released their locks on the referenced rows.
+ * Call it after referenced rows were changed, and before the rows that refer to them are searched. It waits for transactions that have
+ * released or lost their locks on the referenced rows before their own rows can be read (commit_wait.h).
  */
 extern void kluster_await_referencing(const KlusterReference *reference);
+
+/* The same for one shard. Returns whether it has waited for all prepared branches there. */
+extern bool kluster_await_referencing_on(const KlusterReference *reference, uint32 shard);
+
+/* Waits for referenced rows whose commit can be seen on other shards already. */
+extern void kluster_await_referenced(const KlusterReference *reference);
+
+/* Do its checks wait for the commit now? */
+extern bool kluster_is_deferred_key(const KlusterForeignKeyEntry *key);
+
+/* Appends the values for datumRestore(). */
+extern void kluster_pack_key_row(StringInfo out, const KlusterReference *reference, const KlusterKeyRow *row);
 
 /* After a comparison with a referencing column: COLLATE, if needed. The referenced column decides which values are equal. */
 extern void kluster_append_key_collation(StringInfo out, const KlusterForeignKeyEntry *key, int position,

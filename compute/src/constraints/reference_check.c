@@ -4,52 +4,19 @@
 #include "postgres.h"
 
 #include "access/table.h"
+#include "access/xact.h"
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
 #include "utils/builtins.h"
-#include "utils/datum.h"
 #include "utils/lsyscache.h"
-#include "utils/memutils.h"
-
-#include "utils/syscache.h"
+#include "utils/rel.h"
 
 #include "base/compat.h"
 #include "base/relation_facts.h"
-#include "constraints/foreign_key_violation.h"
-#include "constraints/reference_batch.h"
-#include "read/row_digest.h"
-#include "constraints/deferred_key.h"
 #include "constraints/reference_check.h"
-#include "table/options.h"
-#include "table/table_shape.h"
-
-/* Number of checked values that a statement remembers, so that it need not check them again. */
-#define REMEMBERED_VALUES 100000
-
-#define BATCH_VALUES 500
-
-/* The values of a deferred key that violated it at the end of a statement. */
-typedef struct Later
-{
-	KlusterKeyCheck check; /* first, so that it is found from there */
-	bool at_referenced;
-	List *rows; /* of KlusterKeyRow */
-} Later;
-
-struct KlusterReferenceCheck
-{
-	KlusterReference *reference;
-	const EState *estate;
-	bool is_deferred;
-	int16 lengths[INDEX_MAX_KEYS];
-	bool by_value[INDEX_MAX_KEYS];
-	uint64 count;
-	HTAB *checked;				  /* NULL: none */
-	Later *later;				  /* NULL: no violation so far */
-	KlusterReferenceBatch *batch; /* NULL: each value is checked alone */
-	MemoryContext waiting_context;
-	List *waiting; /* KlusterKeyRows for the batch */
-};
+#include "constraints/reference_known.h"
+#include "constraints/reference_probe.h"
+#include "constraints/violation.h"
 
 static int
 count_nulls(const KlusterReference *reference, const KlusterKeyRow *row)
@@ -89,24 +56,47 @@ finds(KlusterReference *reference, KlusterReferenceQuery query, const KlusterKey
 			kluster_append_referencing(&sql, reference, row->nulls);
 		if (query != KLUSTER_FIND_REFERENCED)
 			appendStringInfoString(&sql, " LIMIT 1");
-		appendStringInfoString(&sql, " FOR KEY SHARE");
+		if (!reference->only_reads)
+			appendStringInfoString(&sql, " FOR KEY SHARE");
 		reference->texts[query] = sql.data;
 	}
 	return kluster_run_reference_query(reference, query, &change);
 }
 
 static bool
-is_violated(KlusterReference *reference, const KlusterKeyRow *row)
+locks_referenced(KlusterReference *reference, const KlusterKeyRow *row)
 {
-	KlusterReference mixed;
+	if (reference->only_reads)
+		return finds(reference, KLUSTER_FIND_REFERENCED, row);
+	if (!finds(reference, KLUSTER_FIND_REFERENCED, row) || !kluster_lock_unique_entry(reference, row))
+		return false;
+	kluster_note_known_value(false, kluster_value_digest(reference, row));
+	return true;
+}
 
-	if (count_nulls(reference, row) == 0)
-		return !finds(reference, KLUSTER_FIND_REFERENCED, row) &&
-			   finds(reference, KLUSTER_FIND_REFERENCING, row);
-	/* MATCH FULL. The query depends on which columns are NULL. */
-	mixed = *reference;
-	kluster_forget_reference_plans(&mixed);
-	return finds(&mixed, KLUSTER_FIND_REFERENCING, row);
+/* In this order one query is mostly enough. */
+bool
+kluster_violates_reference(KlusterReference *reference, const KlusterKeyRow *row)
+{
+	if (count_nulls(reference, row) > 0)
+	{
+		/* MATCH FULL. The query depends on which columns are NULL. */
+		KlusterReference mixed = *reference;
+
+		kluster_forget_reference_plans(&mixed);
+		return finds(&mixed, KLUSTER_FIND_REFERENCING, row);
+	}
+	if (kluster_is_known_value(reference, row))
+		return false;
+	if (reference->at_referenced)
+		return finds(reference, KLUSTER_FIND_REFERENCING, row) &&
+			   !finds(reference, KLUSTER_FIND_REFERENCED, row);
+	if (locks_referenced(reference, row) || !finds(reference, KLUSTER_FIND_REFERENCING, row))
+		return false;
+	if (IsolationUsesXactSnapshot())
+		return true;
+	kluster_await_referenced(reference);
+	return !locks_referenced(reference, row);
 }
 
 /* The key as "Key (a, b)=(1, x)", or only "Key" for a user who may not read it. */
@@ -179,154 +169,10 @@ kluster_check_restricted(KlusterReference *reference, const KlusterKeyRow *row)
 }
 
 void
-kluster_check_lost(KlusterReference *reference, const KlusterKeyRow *row)
+kluster_check_reference(KlusterReference *reference, const KlusterKeyRow *row)
 {
-	/* In this order one query is mostly enough. */
-	if (finds(reference, KLUSTER_FIND_REFERENCING, row) && !finds(reference, KLUSTER_FIND_REFERENCED, row))
+	if (kluster_violates_reference(reference, row))
 		raise_violation(reference, row, false);
-}
-
-static void
-run_later(const KlusterKeyCheck *check)
-{
-	const Later *later = (const Later *) check;
-	KlusterReference *reference;
-	ListCell *cell;
-
-	if (!SearchSysCacheExists1(CONSTROID, ObjectIdGetDatum(check->constraint)))
-		return;
-	kluster_begin_reference_queries();
-	reference = kluster_reference(check->constraint, later->at_referenced);
-	foreach(cell, later->rows)
-		if (is_violated(reference, lfirst(cell)))
-			raise_violation(reference, lfirst(cell), false);
-	kluster_end_reference_queries();
-}
-
-static KlusterKeyRow *
-copy_row(const KlusterReferenceCheck *check, const KlusterKeyRow *row)
-{
-	KlusterKeyRow *copy = palloc(sizeof(KlusterKeyRow));
-
-	*copy = *row;
-	for (int i = 0; i < check->reference->key->count; i++)
-		if (!row->nulls[i])
-			copy->values[i] = datumCopy(row->values[i], check->by_value[i], check->lengths[i]);
-	return copy;
-}
-
-static void
-put_off(KlusterReferenceCheck *check, const KlusterKeyRow *row)
-{
-	MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
-
-	if (check->later == NULL)
-	{
-		check->later = palloc0(sizeof(Later));
-		check->later->check.constraint = check->reference->key->constraint;
-		check->later->check.run = run_later;
-		check->later->at_referenced = check->reference->at_referenced;
-		check->later->check.changed = check->reference->changed;
-		kluster_put_off(&check->later->check, check->estate);
-	}
-	check->later->rows = lappend(check->later->rows, copy_row(check, row));
-	MemoryContextSwitchTo(caller);
-}
-
-KlusterReferenceCheck *
-kluster_begin_reference_check(KlusterReference *reference, uint64 count, const EState *estate)
-{
-	KlusterReferenceCheck *check = palloc0(sizeof(KlusterReferenceCheck));
-	const KlusterForeignKeyEntry *key = reference->key;
-
-	check->reference = reference;
-	check->estate = estate;
-	check->is_deferred = key->deferrable && kluster_is_deferred_now(key->constraint, key->deferred);
-	for (int i = 0; i < key->count; i++)
-		get_typlenbyval(reference->types[i], &check->lengths[i], &check->by_value[i]);
-	check->batch = count > 1 ? kluster_begin_reference_batch(reference) : NULL;
-	if (check->batch != NULL)
-		check->waiting_context =
-			AllocSetContextCreate(CurrentMemoryContext, "kluster references", ALLOCSET_DEFAULT_SIZES);
-	return check;
-}
-
-/* Records the values; false if the statement has checked them already. */
-static bool
-is_new(KlusterReferenceCheck *check, const KlusterKeyRow *row)
-{
-	int count = check->reference->key->count;
-	Size size = 0;
-	char *bytes;
-	char *end;
-	bool is;
-
-	/* Most statements have only one. */
-	if (check->count++ == 0)
-		return true;
-	if (check->checked != NULL && hash_get_num_entries(check->checked) >= REMEMBERED_VALUES)
-	{
-		hash_destroy(check->checked);
-		check->checked = NULL;
-	}
-	if (check->checked == NULL)
-		check->checked = kluster_make_digests();
-	for (int i = 0; i < count; i++)
-		size += datumEstimateSpace(row->values[i], row->nulls[i], check->by_value[i], check->lengths[i]);
-	end = bytes = palloc(size);
-	for (int i = 0; i < count; i++)
-		datumSerialize(row->values[i], row->nulls[i], check->by_value[i], check->lengths[i], &end);
-	is = kluster_note(check->checked, bytes, (int) size);
-	pfree(bytes);
-	return is;
-}
-
-static void
-check_alone(KlusterReferenceCheck *check, const KlusterKeyRow *row)
-{
-	if (!is_violated(check->reference, row))
-		return;
-	if (!check->is_deferred)
-		raise_violation(check->reference, row, false);
-	put_off(check, row);
-}
-
-void
-kluster_end_reference_check(KlusterReferenceCheck *check)
-{
-	MemoryContext caller;
-	bool has_all;
-	ListCell *cell;
-
-	if (check->waiting == NIL)
-		return;
-	caller = MemoryContextSwitchTo(check->waiting_context);
-	has_all = kluster_lock_all_referenced(check->batch, check->waiting);
-	MemoryContextSwitchTo(caller);
-	foreach(cell, has_all ? NIL : check->waiting)
-		check_alone(check, lfirst(cell));
-	MemoryContextReset(check->waiting_context);
-	check->waiting = NIL;
-}
-
-void
-kluster_check_reference(KlusterReferenceCheck *check, const KlusterKeyRow *row)
-{
-	MemoryContext caller;
-
-	if (!is_new(check, row))
-		return;
-	if (check->batch == NULL || count_nulls(check->reference, row) > 0)
-	{
-		kluster_end_reference_check(check);
-		check_alone(check, row);
-		return;
-	}
-	caller = MemoryContextSwitchTo(check->waiting_context);
-	check->waiting = lappend(check->waiting, copy_row(check, row));
-	MemoryContextSwitchTo(caller);
-	if (list_length(check->waiting) >= BATCH_VALUES)
-		kluster_end_reference_check(check);
 }
 
 /* Leaves out the rows that have their referenced row. The owner of the referencing table runs the query. */
@@ -354,16 +200,13 @@ append_without_referenced(StringInfo sql, const KlusterForeignKeyEntry *key)
 }
 
 /* The query locks nothing, and may read its tables at different moments. So each value that it finds is checked again. */
-void
-kluster_check_all_references(Oid constraint)
+static SPITupleTable *
+doubtful_values(KlusterReference *reference)
 {
-	KlusterReference *reference = kluster_reference(constraint, false);
 	const KlusterForeignKeyEntry *key = reference->key;
 	KlusterKeyChange none = {0};
 	StringInfoData sql;
-	SPITupleTable *found;
 
-	kluster_begin_reference_queries();
 	initStringInfo(&sql);
 	for (int i = 0; i < key->count; i++)
 		appendStringInfo(&sql, "%st.%s", i == 0 ? "SELECT DISTINCT " : ", ",
@@ -373,14 +216,51 @@ kluster_check_all_references(Oid constraint)
 	reference->texts[KLUSTER_ALL_REFERENCING] = sql.data;
 	memset(none.key.nulls, true, sizeof(none.key.nulls));
 	(void) kluster_run_reference_query(reference, KLUSTER_ALL_REFERENCING, &none);
-	found = SPI_tuptable;
+	return SPI_tuptable;
+}
+
+void
+kluster_check_all_references(Oid constraint)
+{
+	KlusterReference *reference = kluster_reference(constraint, false);
+	SPITupleTable *found;
+
+	kluster_begin_reference_queries();
+	found = doubtful_values(reference);
 	for (uint64 i = 0; i < found->numvals; i++)
 	{
 		KlusterKeyRow row;
 
 		heap_deform_tuple(found->vals[i], found->tupdesc, row.values, row.nulls);
-		if (kluster_can_violate(reference, &row) && is_violated(reference, &row))
-			raise_violation(reference, &row, false);
+		if (kluster_can_violate(reference, &row))
+			kluster_check_reference(reference, &row);
 	}
 	kluster_end_reference_queries();
+}
+
+List *
+kluster_orphaned_values(Oid constraint, int most)
+{
+	KlusterReference *reference = kluster_reference(constraint, false);
+	MemoryContext caller = CurrentMemoryContext;
+	SPITupleTable *found;
+	List *values = NIL;
+
+	reference->only_reads = true;
+	kluster_begin_reference_queries();
+	found = doubtful_values(reference);
+	for (uint64 i = 0; i < found->numvals && list_length(values) < most; i++)
+	{
+		KlusterKeyRow row;
+		MemoryContext own;
+
+		heap_deform_tuple(found->vals[i], found->tupdesc, row.values, row.nulls);
+		if (!kluster_can_violate(reference, &row) || !kluster_violates_reference(reference, &row))
+			continue;
+		own = MemoryContextSwitchTo(caller);
+		values = lappend(values, describe(reference, &row));
+		MemoryContextSwitchTo(own);
+	}
+	kluster_end_reference_queries();
+	return values;
 }

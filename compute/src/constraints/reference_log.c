@@ -20,6 +20,7 @@
 #include "utils/tuplestore.h"
 
 #include "constraints/deferred_key.h"
+#include "constraints/reference_known.h"
 #include "constraints/reference_turn.h"
 #include "read/own_changes.h"
 #include "table/table_keys.h"
@@ -101,6 +102,8 @@ make_log(Oid constraint, bool at_referenced, Relation relation)
 	TupleDesc fields = CreateTemplateTupleDesc(1 + 2 * key->count);
 
 	log->constraint = constraint;
+	log->is_off = SessionReplicationRole == SESSION_REPLICATION_ROLE_REPLICA ||
+				  kluster_is_disabled_key(RelationGetRelid(relation), constraint);
 	log->reference = kluster_reference(constraint, at_referenced);
 	memcpy(log->columns, at_referenced ? key->referenced_columns : key->columns, sizeof(log->columns));
 	log->table = CreateTupleDescCopy(RelationGetDescr(relation));
@@ -142,7 +145,7 @@ begin_logs(EState *estate, Relation relation)
 	List *logs = NIL;
 	const ListCell *cell;
 
-	if (!kluster_foreign_key_checks || SessionReplicationRole == SESSION_REPLICATION_ROLE_REPLICA)
+	if (!kluster_foreign_key_checks)
 		return NIL;
 	foreach(cell, kluster_keys_to(RelationGetRelid(relation)))
 		logs = lappend(logs, log_for(estate, lfirst_oid(cell), true, relation));
@@ -226,7 +229,11 @@ log_change(KlusterKeyLog *log, HeapTuple before, TupleTableSlot *after)
 		return;
 	if (!log->reference->at_referenced)
 		change = (KlusterKeyChange){.key = new, .replacement = values_after(log, NULL)};
-	if (kluster_can_violate(log->reference, &change.key))
+	if (!kluster_can_violate(log->reference, &change.key))
+		return;
+	kluster_forget_known_values(!log->reference->at_referenced);
+	log->statement->has_changes[log->reference->at_referenced] = true;
+	if (!log->is_off)
 		kluster_append_change(log, &change);
 }
 
@@ -289,7 +296,7 @@ kluster_log_move(const List *logs, HeapTuple before, TupleTableSlot *after, Oid 
 			continue;
 		if (referenced == root || list_member_oid(get_partition_ancestors(root), referenced))
 			log_change(log, before, after);
-		else if (referenced == log->reference->changed)
+		else if (referenced == log->reference->changed || log->is_off)
 			log_change(log, before, NULL);
 		else
 			ereport(

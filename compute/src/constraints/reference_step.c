@@ -11,9 +11,11 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
-#include "constraints/deferred_key.h"
 #include "constraints/reference_action.h"
+#include "constraints/reference_ahead.h"
 #include "constraints/reference_check.h"
+#include "constraints/reference_known.h"
+#include "constraints/reference_later.h"
 #include "constraints/reference_step.h"
 
 /* The fields of a logged change: whether the row was deleted, the values of the key, and their replacements. */
@@ -45,9 +47,16 @@ kluster_store_change(KlusterKeyLog *log, const KlusterKeyChange *change)
 	MemoryContextSwitchTo(caller);
 }
 
-/* The next change; valid until the next call. Never read beyond the end, or changes that are added later would be skipped. */
-static KlusterKeyChange
-next_change(KlusterKeyLog *log)
+void
+kluster_look_ahead(KlusterKeyLog *log, bool begins)
+{
+	if (begins)
+		tuplestore_copy_read_pointer(log->changes, 0, AHEAD);
+	tuplestore_select_read_pointer(log->changes, begins ? AHEAD : 0);
+}
+
+KlusterKeyChange
+kluster_next_change(KlusterKeyLog *log)
 {
 	MemoryContext caller = MemoryContextSwitchTo(log->context);
 	int count = log->reference->key->count;
@@ -122,29 +131,31 @@ only_checks(char action)
 static bool
 is_deferred(const KlusterForeignKeyEntry *key, char action)
 {
-	return action == FKCONSTR_ACTION_NOACTION && key->deferrable &&
-		   kluster_is_deferred_now(key->constraint, key->deferred);
-}
-
-/* Reads the next changes into `lost`. */
-static KlusterKeyChange
-collect_values(KlusterKeyLog *log, uint64 most)
-{
-	while ((uint64) log->lost->count < most && log->lost->count < KLUSTER_MOST_VALUES)
-	{
-		KlusterKeyChange change = next_change(log);
-
-		kluster_add_lost_value(log->lost, &change.key);
-	}
-	return kluster_all_lost_values(log->lost);
+	return action == FKCONSTR_ACTION_NOACTION && kluster_is_deferred_key(key);
 }
 
 static void
-await_changes(KlusterKeyLog *log)
+await_changes(KlusterKeyLog *log, uint64 end)
 {
-	if (log->awaited < log->count)
-		kluster_await_referencing(log->reference);
+	if (log->awaited >= end)
+		return;
+	kluster_await_referencing(log->reference);
 	log->awaited = log->count;
+}
+
+/* Reads the changes from number `at` on into `lost`, unless nothing refers to them. Returns where it has stopped. */
+static uint64
+collect_values(KlusterKeyLog *log, uint64 at, uint64 end)
+{
+	for (end = Min(end, at + KLUSTER_MOST_VALUES); at < end; at++)
+	{
+		KlusterKeyChange change = kluster_next_change(log);
+
+		if (!kluster_is_known_value(log->reference, &change.key))
+			kluster_add_lost_value(log->lost, &change.key);
+	}
+	await_changes(log, end);
+	return end;
 }
 
 /*
@@ -152,27 +163,31 @@ await_changes(KlusterKeyLog *log)
  * that gets one of them has a check of its own.
  */
 static void
-probe(KlusterKeyLog *log)
+search_ahead(KlusterKeyLog *log)
 {
-	if (log->taken < log->probed || lost_values_of(log) == NULL)
-		return;
-	await_changes(log);
-	tuplestore_copy_read_pointer(log->changes, 0, AHEAD);
-	tuplestore_select_read_pointer(log->changes, AHEAD);
-	log->cleared = log->probed = log->taken;
-	while (log->cleared == log->probed && log->probed < log->count)
-	{
-		KlusterKeyChange all = collect_values(log, log->count - log->probed);
+	bool has_found = false;
 
-		log->probed += log->lost->count;
-		if (!kluster_has_referencing(&log->lost->together, &all.key))
-			log->cleared = log->probed;
+	if (log->taken < log->searched || lost_values_of(log) == NULL)
+		return;
+	kluster_look_ahead(log, true);
+	log->cleared = log->searched = log->taken;
+	while (!has_found && log->searched < log->count)
+	{
+		log->searched = collect_values(log, log->searched, log->count);
+		while (!has_found && log->lost->rows != NIL)
+		{
+			KlusterKeyChange some = kluster_take_lost_values(log->lost);
+
+			has_found = kluster_has_referencing(&log->lost->together, &some.key);
+		}
+		if (!has_found)
+			log->cleared = log->searched;
 		kluster_forget_lost_values(log->lost);
 	}
-	tuplestore_select_read_pointer(log->changes, 0);
+	kluster_look_ahead(log, false);
 }
 
-/* Is the outcome the same if the actions of `log`, whose key has one column, overtake the changes in `other`? */
+/* Is the outcome the same if the actions of `log` overtake the changes in `other`? */
 static bool
 may_overtake(const KlusterKeyLog *log, KlusterKeyLog *other)
 {
@@ -188,14 +203,15 @@ may_overtake(const KlusterKeyLog *log, KlusterKeyLog *other)
 		is_deferred(second, second->on_delete))
 		return true;
 	if (only_checks(second->on_delete))
-		probe(other);
+		search_ahead(other);
 	if (other->cleared >= other->due)
 		return true;
 	if (key->on_delete == FKCONSTR_ACTION_CASCADE && second->on_delete != FKCONSTR_ACTION_SETNULL)
 		return second->on_delete == FKCONSTR_ACTION_CASCADE;
 	for (int i = 0; i < second->count; i++)
-		if (second->columns[i] == key->columns[0])
-			return false;
+		for (int k = 0; k < key->count; k++)
+			if (second->columns[i] == key->columns[k])
+				return false;
 	return only_checks(second->on_delete) ||
 		   !(key->on_delete == FKCONSTR_ACTION_SETNULL ? log : other)->may_refuse_null;
 }
@@ -205,8 +221,8 @@ may_act_together(KlusterKeyLog *log)
 {
 	ListCell *cell;
 
-	if (log->keeps_order || log->due - log->taken < KLUSTER_FEWEST_VALUES ||
-		only_checks(log->reference->key->on_delete) || lost_values_of(log) == NULL)
+	if (log->keeps_order || log->due - log->taken < 2 || only_checks(log->reference->key->on_delete) ||
+		lost_values_of(log) == NULL)
 		return false;
 	read_referencing_table(log);
 	foreach(cell, log->statement->logs)
@@ -222,44 +238,60 @@ may_act_together(KlusterKeyLog *log)
 static void
 act_together(KlusterKeyLog *log)
 {
-	KlusterKeyChange all = collect_values(log, log->due - log->taken);
-
-	await_changes(log);
-	log->taken += log->lost->count;
+	log->taken = collect_values(log, log->taken, log->due);
 	log->statement->acting = &log->lost->together;
-	kluster_act(&log->lost->together, &all);
+	while (log->lost->rows != NIL)
+	{
+		KlusterKeyChange some = kluster_take_lost_values(log->lost);
+
+		kluster_act(&log->lost->together, &some);
+	}
 	kluster_forget_lost_values(log->lost);
+}
+
+/* An action fires triggers for statements also if it finds no row. */
+static bool
+needs_nothing(KlusterKeyLog *log, const KlusterKeyChange *change, char action)
+{
+	if (only_checks(action))
+		return log->taken <= log->cleared || kluster_is_known_value(log->reference, &change->key);
+	if (!kluster_is_known_value(log->reference, &change->key))
+		return false;
+	read_referencing_table(log);
+	return !log->is_noticed;
 }
 
 static void
 act_alone(KlusterKeyLog *log)
 {
 	const KlusterForeignKeyEntry *key = log->reference->key;
-	KlusterKeyChange change = next_change(log);
+	KlusterKeyChange change = kluster_next_change(log);
 	char action = change.deletes ? key->on_delete : key->on_update;
 
 	log->taken++;
+	if (needs_nothing(log, &change, action))
+	{
+		log->checked++;
+		return;
+	}
+	await_changes(log, log->taken);
 	if (is_deferred(key, action))
 		return;
 	log->checked++;
-	if (only_checks(action) && log->taken <= log->cleared)
-		return;
 	log->statement->acting = log->reference;
 	kluster_act(log->reference, &change);
 	if (kluster_leaves_rows(log->reference, &change))
-		kluster_check_lost(log->reference, &change.key);
+		kluster_check_reference(log->reference, &change.key);
 }
 
 static void
 check_new_value(KlusterKeyLog *log)
 {
-	KlusterReferenceCheck *check = kluster_begin_reference_check(log->reference, 1, log->statement->estate);
-	KlusterKeyChange change = next_change(log);
+	KlusterKeyChange change = kluster_next_change(log);
 
 	log->taken++;
 	log->checked++;
-	kluster_check_reference(check, &change.key);
-	kluster_end_reference_check(check);
+	kluster_check_reference(log->reference, &change.key);
 }
 
 void
@@ -270,15 +302,14 @@ kluster_pass_change(KlusterKeyLog *log)
 
 	if (log->passed++ < log->taken)
 		return;
+	kluster_probe_ahead(log);
 	if (!log->reference->at_referenced)
 	{
 		check_new_value(log);
 		return;
 	}
-	if (log->taken >= log->awaited)
-		await_changes(log);
-	if (log->count - log->taken >= KLUSTER_FEWEST_VALUES && only_checks(action) && !is_deferred(key, action))
-		probe(log);
+	if (log->count - log->taken >= 2 && only_checks(action) && !is_deferred(key, action))
+		search_ahead(log);
 	if (may_act_together(log))
 		act_together(log);
 	else
@@ -286,44 +317,30 @@ kluster_pass_change(KlusterKeyLog *log)
 	log->statement->acting = NULL;
 }
 
-/* Usually no row refers to any of the values. */
-static void
-check_together(KlusterReferenceCheck *check, KlusterLostValues *lost)
-{
-	KlusterKeyChange all = kluster_all_lost_values(lost);
-
-	if (lost->count < KLUSTER_FEWEST_VALUES || kluster_has_referencing(&lost->together, &all.key))
-		for (int i = 0; i < lost->count; i++)
-			kluster_check_reference(check, &(KlusterKeyRow){.values = {lost->values[i]}});
-	kluster_forget_lost_values(lost);
-}
-
 void
 kluster_check_rest(KlusterKeyLog *log)
 {
-	KlusterReferenceCheck *check =
-		kluster_begin_reference_check(log->reference, log->count, log->statement->estate);
-	KlusterLostValues *lost = log->count >= KLUSTER_FEWEST_VALUES ? lost_values_of(log) : NULL;
+	KlusterReference *reference = log->reference;
+	bool waits = kluster_is_deferred_key(reference->key);
+	KlusterLaterValues *later = NULL;
 
 	tuplestore_rescan(log->changes);
-	for (uint64 done = 0; log->checked < log->count && done < log->count; done++)
+	for (log->taken = 0; log->checked < log->count && log->taken < log->count; log->taken++)
 	{
-		KlusterKeyChange change = next_change(log);
+		KlusterKeyChange change;
 
-		if (log->reference->at_referenced && !kluster_leaves_rows(log->reference, &change))
+		if (!reference->at_referenced)
+			kluster_probe_ahead(log);
+		change = kluster_next_change(log);
+		if (reference->at_referenced && !kluster_leaves_rows(reference, &change))
 			continue;
-		if (lost == NULL)
-			kluster_check_reference(check, &change.key);
+		if (waits)
+			later = kluster_put_value_off(later, reference, &change.key, log->statement->estate);
 		else
-			kluster_add_lost_value(lost, &change.key);
-		if (lost != NULL && lost->count == KLUSTER_MOST_VALUES)
-			check_together(check, lost);
+			kluster_check_reference(reference, &change.key);
 	}
-	if (lost != NULL)
-		check_together(check, lost);
-	kluster_end_reference_check(check);
 	tuplestore_end(log->changes);
 	log->changes = NULL;
-	log->count = log->due = log->passed = log->probed = log->cleared = log->awaited = log->taken =
-		log->checked = 0;
+	log->count = log->due = log->passed = log->taken = log->checked = 0;
+	log->asked = log->awaited = log->searched = log->cleared = 0;
 }

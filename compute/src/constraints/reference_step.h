@@ -25,15 +25,18 @@ typedef struct KlusterKeyLog
 	Tuplestorestate *changes; /* NULL: none */
 	TupleTableSlot *slot;
 	bool has_updates;
+	bool is_off;	 /* nothing is stored, because the key is disabled */
+	bool has_ridden; /* reference_ahead.h */
 
 	uint64 count;
 	uint64 due;	   /* of these changes: those up to the end of the running turn */
 	uint64 passed; /* those up to the present place in the queue */
 	uint64 taken;  /* those that are dealt with, which can be more */
 	uint64 checked;
-	uint64 awaited; /* kluster_await_referencing() */
-	uint64 probed;	/* their referencing rows were searched in advance ... */
-	uint64 cleared; /* ... and up to here there were none */
+	uint64 asked;	 /* by a probe (reference_ahead.h) */
+	uint64 awaited;	 /* kluster_await_referencing() */
+	uint64 searched; /* their referencing rows were searched in advance ... */
+	uint64 cleared;	 /* ... and up to here there were none */
 
 	bool knows_table; /* the referencing one, for the next two */
 	bool is_noticed;  /* it has triggers or rules */
@@ -52,6 +55,7 @@ typedef struct KlusterKeyLogs
 	EState *estate;
 	uint64 number; /* is not the last one once a function or trigger has begun a statement with logs */
 	List *logs;
+	bool has_changes[2]; /* by `at_referenced` */
 	MemoryContextCallback forget;
 
 	List *queue;			/* the log of each change that has a turn, in the order of these changes */
@@ -66,6 +70,12 @@ typedef struct KlusterKeyLogs
 } KlusterKeyLogs;
 
 extern void kluster_store_change(KlusterKeyLog *log, const KlusterKeyChange *change);
+
+/* Valid until the next call. Never read beyond the end, or changes that are added later would be skipped. */
+extern KlusterKeyChange kluster_next_change(KlusterKeyLog *log);
+
+/* The changes that are read between its beginning and its end are read again afterwards. */
+extern void kluster_look_ahead(KlusterKeyLog *log, bool begins);
 
 /* Runs the action or the check for the next change, unless it has gone with an earlier one. */
 extern void kluster_pass_change(KlusterKeyLog *log);

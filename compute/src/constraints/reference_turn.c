@@ -37,15 +37,17 @@ add_turn(KlusterKeyLogs *statement, int changes)
 		ExecASTruncateTriggers(statement->estate, statement->carrier);
 }
 
-/* New values are checked together after the last turn, unless the triggers of their own rows would run before that. */
+/* New values are checked after the last turn, unless the triggers of their own rows or the actions of another WITH query would run before that. */
 static bool
 needs_turn(const KlusterKeyLog *log)
 {
-	const KlusterForeignKeyEntry *key = log->reference->key;
+const PlannedStmt *planned = log->statement->estate->es_plannedstmt;
 
-	return log->reference->at_referenced ||
-		   (log->meets_triggers && log->statement->queue != NIL && log->statement->acting == NULL &&
-			!(key->deferrable && kluster_is_deferred_now(key->constraint, key->deferred)));
+if (log->reference->at_referenced)
+return true;
+if (log->statement->acting != NULL || kluster_is_deferred_key(log->reference->key))
+return false;
+return (log->meets_triggers && log->statement->queue != NIL) || (planned != NULL && planned->hasModifyingCTE);
 }
 
 void

@@ -24,41 +24,89 @@ KlusterLostValues *
 kluster_begin_lost_values(const KlusterReference *reference)
 {
 	const KlusterForeignKeyEntry *key = reference->key;
-	Oid type = getBaseType(reference->types[0]);
-	KlusterLostValues *lost;
+	KlusterLostValues lost = {reference, *reference};
 
-	if (!reference->at_referenced || key->count > 1 || !OidIsValid(get_array_type(type)) ||
-		kind_of(type) != kind_of(get_atttype(key->relid, key->columns[0])) ||
-		!kluster_is_compared_by_shard(key))
+	for (int i = 0; reference->at_referenced && i < key->count; i++)
+	{
+		Oid type = getBaseType(reference->types[i]);
+
+		if (OidIsValid(get_array_type(type)) &&
+			kind_of(type) == kind_of(get_atttype(key->relid, key->columns[i])))
+			lost.listable = bms_add_member(lost.listable, i);
+	}
+	if (lost.listable == NULL || !kluster_is_compared_by_shard(key))
 		return NULL;
-	lost = palloc0(sizeof(KlusterLostValues));
-	lost->together = *reference;
-	kluster_forget_reference_plans(&lost->together);
-	lost->together.takes_array = true;
-	lost->together.types[0] = get_array_type(type);
-	lost->type = type;
-	get_typlenbyvalalign(type, &lost->length, &lost->by_value, &lost->alignment);
-	lost->context = AllocSetContextCreate(CurrentMemoryContext, "kluster values", ALLOCSET_DEFAULT_SIZES);
-	return lost;
+	kluster_forget_reference_plans(&lost.together);
+	lost.context = AllocSetContextCreate(CurrentMemoryContext, "kluster values", ALLOCSET_DEFAULT_SIZES);
+	return memcpy(palloc(sizeof(lost)), &lost, sizeof(lost));
 }
 
 void
 kluster_add_lost_value(KlusterLostValues *lost, const KlusterKeyRow *row)
 {
+	const KlusterReference *reference = lost->reference;
 	MemoryContext caller = MemoryContextSwitchTo(lost->context);
+	Datum *values = palloc(sizeof(Datum) * reference->key->count);
 
-	lost->values[lost->count++] = datumCopy(row->values[0], lost->by_value, lost->length);
+	for (int i = 0; i < reference->key->count; i++)
+		values[i] = datumCopy(row->values[i], reference->by_value[i], reference->lengths[i]);
+	lost->rows = lappend(lost->rows, values);
 	MemoryContextSwitchTo(caller);
 }
 
+static bool
+differ_only_in(const KlusterReference *reference, int position, const Datum *one, const Datum *other)
+{
+	for (int i = 0; i < reference->key->count; i++)
+		if (i != position && !datum_image_eq(one[i], other[i], reference->by_value[i], reference->lengths[i]))
+			return false;
+	return true;
+}
+
+/* The column with which most values go together with the first one. */
+static void
+choose_array(KlusterLostValues *lost)
+{
+	int most = 0;
+	int chosen = 0;
+	ListCell *cell;
+
+	for (int position = -1; (position = bms_next_member(lost->listable, position)) >= 0;)
+	{
+		int count = 0;
+
+		foreach(cell, lost->rows)
+			count += differ_only_in(lost->reference, position, linitial(lost->rows), lfirst(cell));
+		if (count >= most)
+			chosen = position;
+		most = Max(most, count);
+	}
+	lost->together.array_at = chosen;
+	lost->together.types[chosen] = get_array_type(getBaseType(lost->reference->types[chosen]));
+}
+
 KlusterKeyChange
-kluster_all_lost_values(const KlusterLostValues *lost)
+kluster_take_lost_values(KlusterLostValues *lost)
 {
 	MemoryContext caller = MemoryContextSwitchTo(lost->context);
 	KlusterKeyChange change = {.deletes = true};
+	ArrayBuildState *array;
+	int position;
+	ListCell *cell;
 
-	change.key.values[0] = PointerGetDatum(construct_array((Datum *) lost->values, lost->count, lost->type,
-														   lost->length, lost->by_value, lost->alignment));
+	if (lost->together.array_at < 0)
+		choose_array(lost);
+	position = lost->together.array_at;
+	array = initArrayResult(getBaseType(lost->reference->types[position]), lost->context, false);
+	memcpy(change.key.values, linitial(lost->rows), sizeof(Datum) * lost->reference->key->count);
+	foreach(cell, lost->rows)
+		if (differ_only_in(lost->reference, position, change.key.values, lfirst(cell)))
+		{
+			(void) accumArrayResult(array, ((Datum *) lfirst(cell))[position], false, array->element_type,
+									lost->context);
+			lost->rows = foreach_delete_current(lost->rows, cell);
+		}
+	change.key.values[position] = makeArrayResult(array, lost->context);
 	MemoryContextSwitchTo(caller);
 	return change;
 }
@@ -67,5 +115,5 @@ void
 kluster_forget_lost_values(KlusterLostValues *lost)
 {
 	MemoryContextReset(lost->context);
-	lost->count = 0;
+	lost->rows = NIL;
 }

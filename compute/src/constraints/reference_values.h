@@ -6,31 +6,24 @@
 
 #include "postgres.h"
 
-#include "constraints/reference.h"
-
-/* MySQL scans a small table for a list of values, and then waits for the locks of other rows. So few values go one by one. */
-#define KLUSTER_FEWEST_VALUES 100
-#define KLUSTER_MOST_VALUES 1000
+#include "constraints/reference_probe.h"
 
 typedef struct KlusterLostValues
 {
-	KlusterReference together; /* its queries take an array */
-	Oid type;
-	int16 length;
-	bool by_value;
-	char alignment;
+	const KlusterReference *reference;
+	KlusterReference together; /* its queries take an array for one column */
+	Bitmapset *listable;	   /* the positions of the columns that can be this one */
 	MemoryContext context;
-	int count;
-	Datum values[KLUSTER_MOST_VALUES];
+	List *rows; /* an array of Datums for each */
 } KlusterLostValues;
 
-/* NULL unless the key has one column, which the shards compare. */
+/* NULL unless the shards compare the columns. */
 extern KlusterLostValues *kluster_begin_lost_values(const KlusterReference *reference);
 
 extern void kluster_add_lost_value(KlusterLostValues *lost, const KlusterKeyRow *row);
 
-/* The deletion of all values, for `together`. Valid until the next function. */
-extern KlusterKeyChange kluster_all_lost_values(const KlusterLostValues *lost);
+/* Takes the next values that differ in only one column, as their deletion for `together`. Valid until the next function. */
+extern KlusterKeyChange kluster_take_lost_values(KlusterLostValues *lost);
 
 extern void kluster_forget_lost_values(KlusterLostValues *lost);
 

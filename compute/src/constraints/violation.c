@@ -14,13 +14,15 @@
 #include "access/genam.h"
 #include "access/table.h"
 #include "catalog/pg_type.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/relcache.h"
+#include "utils/rls.h"
 
 #include "base/compat.h"
-#include "constraints/foreign_key_violation.h"
 #include "index/recent_digests.h"
 #include "table/keys/earlier_key.h"
 #include "table/keys/key_form.h"
@@ -413,8 +415,6 @@ kluster_raise_violation(Oid relid, TupleTableSlot *row, unsigned int code, const
 	Relation relation;
 	AttrNumber column;
 
-	if (code == ER_NO_REFERENCED_ROW_2)
-		kluster_raise_foreign_key_violation(relid, message);
 	if (code == ER_DATA_OUT_OF_RANGE && strstr(message, "18446744073709551615 + ") != NULL)
 		ereport(
 			ERROR,
@@ -488,4 +488,17 @@ kluster_raise_unfit_rows(Oid relid, int sqlstate, const char *message)
 	else if (column != 0)
 		raise_overflow(relation, column);
 	table_close(relation, AccessShareLock);
+}
+
+bool
+kluster_may_show_columns(Oid relid, const AttrNumber *columns, int count)
+{
+	if (check_enable_rls(relid, InvalidOid, true) == RLS_ENABLED)
+		return false;
+	if (pg_class_aclcheck(relid, GetUserId(), ACL_SELECT) == ACLCHECK_OK)
+		return true;
+	for (int i = 0; i < count; i++)
+		if (pg_attribute_aclcheck(relid, columns[i], GetUserId(), ACL_SELECT) != ACLCHECK_OK)
+			return false;
+	return true;
 }

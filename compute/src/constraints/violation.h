@@ -33,4 +33,7 @@ pg_noreturn extern void kluster_raise_duplicated(Relation relation, Relation ind
 /* Is MySQL's message about a duplicate in this key? Both names are those on the shard. */
 extern bool kluster_names_key(const char *message, const char *table, const char *key);
 
+/* May an error show the user values of these columns? */
+extern bool kluster_may_show_columns(Oid relid, const AttrNumber *columns, int count);
+
 #endif

@@ -130,22 +130,6 @@ kluster_own_foreign_keys(Oid relid)
 	return found;
 }
 
-List *
-kluster_all_foreign_keys(void)
-{
-	Relation catalog = table_open(ConstraintRelationId, AccessShareLock);
-	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
-	HeapTuple tuple;
-	List *found = NIL;
-
-	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
-		if (((Form_pg_constraint) GETSTRUCT(tuple))->contype == CONSTRAINT_FOREIGN)
-			found = lappend_oid(found, ((Form_pg_constraint) GETSTRUCT(tuple))->oid);
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
-	return found;
-}
-
 const KlusterForeignKey *
 kluster_defined_foreign_key(const KlusterForeignKey *key)
 {

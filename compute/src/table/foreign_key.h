@@ -46,9 +46,6 @@ extern List *kluster_foreign_keys_of(Oid relid, AttrNumber column);
 /* The foreign keys that the table itself has, as KlusterForeignKey; not those that refer to it. */
 extern List *kluster_own_foreign_keys(Oid relid);
 
-/* The foreign keys of this database. */
-extern List *kluster_all_foreign_keys(void);
-
 /*
  * The foreign key that the user has defined: of the partitioned table, if the key belongs to a partition. PostgreSQL
  * names it when a referenced row cannot be changed.

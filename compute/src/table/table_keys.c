@@ -1,6 +1,16 @@
 /* table_keys.c: the foreign keys of tables, cached because every change of rows asks for them. */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "access/xact.h"
+#include "catalog/dependency.h"
+#include "catalog/indexing.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_constraint.h"
+#include "catalog/pg_depend.h"
+#include "utils/fmgroids.h"
 #include "utils/hsearch.h"
 #include "utils/inval.h"
 #include "utils/memutils.h"
@@ -14,6 +24,7 @@ typedef struct TableKeys
 	Oid relid; /* first, as the key of the cache */
 	List *to;
 	List *from;
+	List *disabled;
 	Bitmapset *columns;
 } TableKeys;
 
@@ -28,6 +39,42 @@ invalidate(Datum argument, int catalog, uint32 hash)
 }
 
 static void
+invalidate_table(Datum argument, Oid relid)
+{
+	if (is_current && (!OidIsValid(relid) || hash_search(cache, &relid, HASH_FIND, NULL) != NULL))
+		is_current = false;
+}
+
+/* A disabled key depends on the whole table, and not only on its columns. */
+static bool
+find_mark(Oid constraint, Oid relid, bool removes)
+{
+	LOCKMODE mode = removes ? RowExclusiveLock : AccessShareLock;
+	Relation catalog = table_open(DependRelationId, mode);
+	ScanKeyData keys[2];
+	SysScanDesc scan;
+	HeapTuple tuple;
+	bool found = false;
+
+	ScanKeyInit(&keys[0], Anum_pg_depend_classid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(ConstraintRelationId));
+	ScanKeyInit(&keys[1], Anum_pg_depend_objid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(constraint));
+	scan = systable_beginscan(catalog, DependDependerIndexId, true, NULL, 2, keys);
+	while (!found && HeapTupleIsValid(tuple = systable_getnext(scan)))
+	{
+		Form_pg_depend form = (Form_pg_depend) GETSTRUCT(tuple);
+
+		found = form->refclassid == RelationRelationId && form->refobjid == relid && form->refobjsubid == 0 &&
+				form->deptype == DEPENDENCY_NORMAL;
+		if (found && removes)
+			CatalogTupleDelete(catalog, &tuple->t_self);
+	}
+	systable_endscan(scan);
+	table_close(catalog, mode);
+	return found;
+}
+
+static void
 begin_cache(void)
 {
 	HASHCTL control = {.keysize = sizeof(Oid), .entrysize = sizeof(TableKeys)};
@@ -36,6 +83,7 @@ begin_cache(void)
 	{
 		context = AllocSetContextCreate(CacheMemoryContext, "kluster foreign keys", ALLOCSET_SMALL_SIZES);
 		CacheRegisterSyscacheCallback(CONSTROID, invalidate, (Datum) 0);
+		CacheRegisterRelcacheCallback(invalidate_table, (Datum) 0);
 	}
 	MemoryContextReset(context);
 	control.hcxt = context;
@@ -46,8 +94,11 @@ begin_cache(void)
 static void
 add_key(TableKeys *keys, List **list, const KlusterForeignKeyEntry *key, const AttrNumber *columns)
 {
+	bool is_disabled = find_mark(key->constraint, keys->relid, false);
 	MemoryContext caller = MemoryContextSwitchTo(context);
 
+	if (is_disabled)
+		keys->disabled = lappend_oid(keys->disabled, key->constraint);
 	*list = lappend_oid(*list, key->constraint);
 	for (int i = 0; i < key->count; i++)
 		keys->columns = bms_add_member(keys->columns, columns[i]);
@@ -93,8 +144,27 @@ kluster_keys_from(Oid relid)
 	return list_copy(keys_of(relid)->from);
 }
 
-bool
-kluster_has_foreign_key_on(Oid relid, const Bitmapset *columns)
+Bitmapset *
+kluster_foreign_key_columns(Oid relid)
 {
-	return bms_overlap(keys_of(relid)->columns, columns);
+	return bms_copy(keys_of(relid)->columns);
+}
+
+bool
+kluster_is_disabled_key(Oid relid, Oid constraint)
+{
+	return list_member_oid(keys_of(relid)->disabled, constraint);
+}
+
+void
+kluster_switch_keys(Oid relid, bool disables)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_foreign_keys_of(relid, 0))
+		if (!find_mark(lfirst_oid(cell), relid, !disables) && disables)
+			recordDependencyOn(&(ObjectAddress){ConstraintRelationId, lfirst_oid(cell)},
+							   &(ObjectAddress){RelationRelationId, relid}, DEPENDENCY_NORMAL);
+	CacheInvalidateRelcacheByRelid(relid);
+	CommandCounterIncrement();
 }

@@ -14,7 +14,11 @@ extern List *kluster_keys_to(Oid relid);
 /* The same for the keys by which its rows refer to others. */
 extern List *kluster_keys_from(Oid relid);
 
-/* Does one of these keys have any of the attribute numbers, at the end that belongs to this table? */
-extern bool kluster_has_foreign_key_on(Oid relid, const Bitmapset *columns);
+/* The attribute numbers of all these keys, at the end that belongs to this table. */
+extern Bitmapset *kluster_foreign_key_columns(Oid relid);
+
+/* For DISABLE and ENABLE TRIGGER ALL: changes of this table then ignore the keys that it has now, or enforce them again. */
+extern void kluster_switch_keys(Oid relid, bool disables);
+extern bool kluster_is_disabled_key(Oid relid, Oid constraint);
 
 #endif

@@ -297,6 +297,8 @@ send_single(KlusterBatch *batch, int number)
 	}
 	if (batch->copies != NIL)
 		change.row = ExecStoreHeapTuple(list_nth(batch->copies, number), batch->slot, false);
+	if (number == list_length(batch->rows.conditions) - 1)
+		change.references = batch->modify->references;
 	(void) kluster_change(&change);
 }
 
@@ -308,6 +310,7 @@ send_together(KlusterBatch *batch, const Constraints *constraints)
 		change_of(batch, kluster_batch_text(&batch->rows, is_ordered), list_length(batch->rows.conditions));
 
 	change.hint = KLUSTER_BATCH_HINT;
+	change.references = batch->modify->references;
 	for (int i = 0; is_ordered && i < change.rows; i++)
 		change.singles = lappend(change.singles, single_of(batch, i));
 	if (batch->modify->defers)

@@ -61,8 +61,9 @@ typedef struct Direct
 	KlusterQuery *query;
 	uint32 shard;
 	bool counts;
-	List *derived;					 /* KlusterWrittenColumn */
-	TupleTableSlot *values;			 /* from which they are computed */
+	List *derived;			/* KlusterWrittenColumn */
+	TupleTableSlot *values; /* from which they are computed */
+	KlusterAssignedKeys keys;
 	AppendState *partitions;		 /* that the statement changes with this one; NULL: none */
 	KlusterSearchedChange *searched; /* NULL: not begun */
 } Direct;
@@ -225,8 +226,32 @@ fits_layer(Relation relation, AttrNumber attribute, Expr *expression)
 	return !column->attnotnull && getBaseType(column->atttypid) != NUMERICOID;
 }
 
+/* assigned_keys.h. A statement that assigns few other columns is likely to change the keys, which would cost more in this way. */
 static bool
-all_assignable(PlannerInfo *root, Relation relation, Index table, List *targets, List *attributes)
+may_assign_keys(Relation relation, const Bitmapset *columns, Expr **values, bool is_one_row)
+{
+	const Bitmapset *keys = bms_intersect(columns, kluster_foreign_key_columns(RelationGetRelid(relation)));
+
+	for (int column = -1; (column = bms_next_member(keys, column)) >= 0;)
+		if (!is_one_row || values[column - 1] == NULL || bms_equal(keys, columns) ||
+			2 * bms_num_members(columns) <= RelationGetDescr(relation)->natts)
+			return false;
+	return true;
+}
+
+static bool
+changes_one_row(const PlannerInfo *root, const ModifyTable *plan, const ForeignScan *scan)
+{
+	const List *locks = list_nth(scan->fdw_private, KLUSTER_SCAN_CANDIDATES);
+
+	return root->parent_root == NULL && !root->parse->hasModifyingCTE &&
+		   outerPlan(plan) == &scan->scan.plan && locks != NIL &&
+		   (intVal(list_nth(locks, KLUSTER_LOCK_FLAGS)) & KLUSTER_LOCKS_BY_UNIQUE_KEY) != 0;
+}
+
+static bool
+all_assignable(PlannerInfo *root, Relation relation, Index table, List *targets, List *attributes,
+			   bool is_one_row)
 {
 	Relids own = find_base_rel(root, table)->relids;
 	Bitmapset *assigned = NULL;
@@ -253,7 +278,7 @@ all_assignable(PlannerInfo *root, Relation relation, Index table, List *targets,
 	return assigned != NULL && !partition_depends_on(relation, table, assigned) &&
 		   kluster_has_fixed_entries(relation, columns, values) &&
 		   !kluster_has_deferrable_key_on(relation, columns) &&
-		   !kluster_has_foreign_key_on(RelationGetRelid(relation), columns);
+		   may_assign_keys(relation, columns, values, is_one_row);
 }
 
 static void
@@ -306,7 +331,8 @@ deparse_assignments(KlusterDeparse *deparse, Relation relation, Index table, Lis
 
 /* Finds the assignments of an UPDATE; false if the shard cannot execute them. */
 static bool
-find_assignments(PlannerInfo *root, Relation relation, Index table, List **targets, List **attributes)
+find_assignments(PlannerInfo *root, Relation relation, Index table, List **targets, List **attributes,
+				 bool is_one_row)
 {
 	List *processed = NIL;
 
@@ -314,7 +340,7 @@ find_assignments(PlannerInfo *root, Relation relation, Index table, List **targe
 	*targets = NIL;
 	for (int i = 0; i < list_length(*attributes); i++)
 		*targets = lappend(*targets, list_nth(processed, i));
-	return all_assignable(root, relation, table, *targets, *attributes);
+	return all_assignable(root, relation, table, *targets, *attributes, is_one_row);
 }
 
 bool
@@ -336,7 +362,8 @@ kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 		return false;
 	relation = table_open(planner_rt_fetch(table, root)->relid, NoLock);
 	if (plan->operation == CMD_UPDATE)
-		ships = find_assignments(root, relation, table, &targets, &attributes);
+		ships =
+			find_assignments(root, relation, table, &targets, &attributes, changes_one_row(root, plan, scan));
 	else
 		ships = kluster_keys_to(RelationGetRelid(relation)) == NIL;
 	if (ships)
@@ -375,9 +402,11 @@ begin_derived(Direct *direct, ForeignScanState *node)
 	foreach(cell, list_nth(((ForeignScan *) node->ss.ps.plan)->fdw_private, DIRECT_ASSIGNED))
 		assigned = bms_add_member(assigned, lfirst_int(cell));
 	direct->derived = kluster_derived_columns(relation, assigned, node->ss.ps.state);
-	if (direct->derived != NIL)
+	assigned = bms_intersect(assigned, kluster_foreign_key_columns(RelationGetRelid(relation)));
+	if (direct->derived != NIL || !bms_is_empty(assigned))
 		direct->values =
 			ExecInitExtraTupleSlot(node->ss.ps.state, RelationGetDescr(relation), &TTSOpsVirtual);
+	direct->keys = (KlusterAssignedKeys){relation, assigned, direct->values};
 }
 
 static const char *
@@ -389,7 +418,7 @@ statement_text(Direct *direct, ForeignScanState *node)
 	ListCell *attribute;
 	ListCell *hole;
 
-	if (direct->derived == NIL || direct->query->assigns_error)
+	if (direct->values == NULL || direct->query->assigns_error)
 		return sql;
 	ExecStoreAllNullTuple(direct->values);
 	forboth(attribute, list_nth(private, DIRECT_ASSIGNED), hole, list_nth(private, DIRECT_HOLES))
@@ -400,7 +429,7 @@ statement_text(Direct *direct, ForeignScanState *node)
 			direct->values->tts_values[lfirst_int(attribute) - 1] = value.value;
 			direct->values->tts_isnull[lfirst_int(attribute) - 1] = value.isnull;
 		}
-	return kluster_with_entries(sql, direct->derived, direct->values);
+	return direct->derived == NIL ? sql : kluster_with_entries(sql, direct->derived, direct->values);
 }
 
 void
@@ -459,6 +488,8 @@ begin_change(ForeignScanState *node)
 	direct->searched =
 		kluster_begin_searched(&change, locks == NIL ? NULL : strVal(list_nth(locks, KLUSTER_LOCK_ALIAS)),
 							   list_nth(plan->fdw_private, DIRECT_ASSIGNED));
+	if (!bms_is_empty(direct->keys.assigned) && !direct->query->assigns_error)
+		direct->searched->keys = &direct->keys;
 	return direct->searched;
 }
 
@@ -476,6 +507,17 @@ begin_changes(ForeignScanState *node)
 	if (list_length(changes) > 1)
 		kluster_find_together(changes);
 	MemoryContextSwitchTo(caller);
+}
+
+static bool
+attempt(KlusterSearchedChange *searched, int flags, uint64 *affected)
+{
+	KlusterSearchedChange keeping = *searched;
+
+	if (searched->keys == NULL)
+		return kluster_attempt_searched(searched, flags, affected);
+	keeping.change.sql = kluster_keeping_keys(searched->keys, searched->change.sql);
+	return kluster_attempt_searched(&keeping, flags, affected) && *affected > 0;
 }
 
 static uint64
@@ -496,8 +538,7 @@ execute(ForeignScanState *node, Direct *direct)
 	if (defers)
 		return kluster_change_searched(direct->searched, true);
 	kluster_send_deferred(change->estate);
-	if (locks != NIL &&
-		kluster_attempt_searched(direct->searched, intVal(list_nth(locks, KLUSTER_LOCK_FLAGS)), &affected))
+	if (locks != NIL && attempt(direct->searched, intVal(list_nth(locks, KLUSTER_LOCK_FLAGS)), &affected))
 		return affected;
 	return kluster_change_searched(direct->searched, false);
 }

@@ -465,6 +465,7 @@ kluster_send_rows(KlusterModify *modify)
 		.row = modify->rows == 1 ? modify->first : NULL,
 		.conflicts = modify->conflicts,
 		.rows = modify->rows,
+		.references = modify->references,
 	};
 
 	modify->is_sending = true;

@@ -187,8 +187,12 @@ kluster_find_together(const List *changes)
 }
 
 static uint64
-send_change(const KlusterChange *change, bool defers)
+send_change(const KlusterAssignedKeys *keys, KlusterChange *change, bool defers)
 {
+	if (keys != NULL)
+		kluster_log_assigned_keys(keys, change);
+	if (keys != NULL && change->rows == 0)
+		return 0;
 	if (!defers)
 		return kluster_change(change);
 	kluster_defer(change->estate, change);
@@ -211,7 +215,7 @@ change_by_keys(const KlusterSearchedChange *searched, const List *rows, KlusterK
 						  kluster_found_condition(searched->locker, rows, test),
 						  must_check ? searched->search.condition : "TRUE");
 	change.hint = psprintf("INDEX(%s PRIMARY)", searched->locker->alias);
-	return send_change(&change, defers);
+	return send_change(searched->keys, &change, defers);
 }
 
 /* Can the change take its locks itself? It would take those of FOR UPDATE in the wrong way, and would not notice a conflict with a snapshot. */
@@ -295,7 +299,7 @@ kluster_change_searched(KlusterSearchedChange *searched, bool defers)
 	List *rows;
 
 	if (searched->locker == NULL)
-		return send_change(&searched->change, defers);
+		return send_change(searched->keys, &searched->change, defers);
 	if (searched->finder == NULL)
 		searched->finder = kluster_find_rows(searched->locker, &searched->search);
 	portion = AllocSetContextCreate(CurrentMemoryContext, "kluster portion", ALLOCSET_DEFAULT_SIZES);

@@ -9,6 +9,7 @@
 #include "postgres.h"
 
 #include "read/locking/locker.h"
+#include "write/assigned_keys.h"
 #include "write/targets.h"
 
 typedef struct KlusterSearchedChange
@@ -17,9 +18,10 @@ typedef struct KlusterSearchedChange
 	KlusterRowLocker *locker; /* NULL: it must be sent as it is */
 	const char *head;		  /* its text before " WHERE" */
 	KlusterRowSearch search;
-	KlusterFinder *finder; /* NULL: not started */
-	const List *together;  /* the changes of all partitions; NIL: there is only this one */
-	HTAB *followed;		   /* the keys of the rows that others of these have followed here; NULL: none */
+	const KlusterAssignedKeys *keys; /* the caller sets it; NULL: no column of a foreign key is assigned */
+	KlusterFinder *finder;			 /* NULL: not started */
+	const List *together;			 /* the changes of all partitions; NIL: there is only this one */
+	HTAB *followed; /* the keys of the rows that others of these have followed here; NULL: none */
 } KlusterSearchedChange;
 
 /* `assigned`: attribute numbers. */

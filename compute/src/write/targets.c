@@ -12,10 +12,12 @@
 #include "parser/scansup.h"
 #include "utils/rel.h"
 
+#include "constraints/reference_ahead.h"
 #include "read/own_changes.h"
 #include "read/statistics/tally.h"
 #include "remote/connection.h"
 #include "remote/connections/failure.h"
+#include "remote/connections/footprint.h"
 #include "table/mirrors.h"
 #include "table/options.h"
 #include "table/table_connection.h"
@@ -197,6 +199,50 @@ is_failed_attempt(KlusterConnection *connection)
 	return is_refused(connection) || kluster_error_code(connection) == ER_DATA_OUT_OF_RANGE;
 }
 
+/* InnoDB leaves a row alone that gets the values which it has. */
+static void
+note_stored(const KlusterChange *change, KlusterConnection *connection)
+{
+	if (kluster_footprint(connection)->stored_level == 0 &&
+		(change->operation != CMD_UPDATE || change->names_key || change->references != NIL ||
+		 kluster_table(change->relation)->has_stamps))
+		kluster_note_stored_rows(connection);
+}
+
+static void
+send_later(const KlusterChange *change, KlusterConnection *connection)
+{
+	kluster_execute_later(connection, with_hint(change, change->sql));
+	note_stored(change, connection);
+}
+
+/* False if a key refuses it. */
+static bool
+send_change(const KlusterChange *change, KlusterConnection *connection, uint64 *affected)
+{
+	const char *sql = with_hint(change, change->sql);
+	bool (*is_expected)(KlusterConnection *) = change->is_attempt ? is_failed_attempt : is_refused;
+
+	if (change->rider == NULL)
+		return kluster_execute_unless(connection, sql, affected, is_expected);
+	if (!kluster_execute_and_ask(connection, sql, change->rider->sql, affected, is_expected))
+		return false;
+	kluster_end_rider(change->rider, connection);
+	return true;
+}
+
+/* A query after the change would hide its warnings. */
+static KlusterChange
+with_rider(const KlusterChange *change)
+{
+	KlusterChange whole = *change;
+
+	if (change->references != NIL && change->rider == NULL && change->shard != KLUSTER_ALL_SHARDS &&
+		change->conflicts == NULL && !may_be_cut(change->sql))
+		whole.rider = kluster_begin_rider(change->references, change->shard);
+	return whole;
+}
+
 static uint64 execute(const KlusterChange *change, uint32 shard, KlusterAccess access);
 
 static uint64
@@ -211,6 +257,7 @@ execute_singly(const KlusterChange *change, uint32 shard)
 
 	table_close(relation, NoLock);
 	one.hint = NULL;
+	one.rider = NULL;
 	one.rows = 1;
 	one.singles = NIL;
 	foreach(cell, change->singles)
@@ -231,8 +278,7 @@ execute(const KlusterChange *change, uint32 shard, KlusterAccess access)
 	const char *sql = change->sql;
 	uint64 affected;
 
-	if (!kluster_execute_unless(connection, with_hint(change, sql), &affected,
-								change->is_attempt ? is_failed_attempt : is_refused))
+	if (!send_change(change, connection, &affected))
 	{
 		if (change->is_attempt)
 		{
@@ -247,6 +293,8 @@ execute(const KlusterChange *change, uint32 shard, KlusterAccess access)
 	kluster_blame(connection, NULL);
 	if (change->locks_duplicate && mysql_insert_id(kluster_mysql(connection)) == DUPLICATE_ID)
 		affected = 0;
+	if (affected > 0)
+		note_stored(change, connection);
 	if (change->conflicts != NULL)
 		check_warnings(connection, change);
 	else
@@ -329,8 +377,10 @@ change_all(const KlusterChange *change)
 uint64
 kluster_change(const KlusterChange *change)
 {
-	return kluster_changes_snapshot(change) ? kluster_change_snapshot(change, change_all)
-											: change_all(change);
+	KlusterChange whole = with_rider(change);
+
+	return kluster_changes_snapshot(change) ? kluster_change_snapshot(&whole, change_all)
+											: change_all(&whole);
 }
 
 static bool
@@ -351,6 +401,7 @@ kluster_change_unless_locked(const KlusterChange *change, const char *attempt, u
 	{
 		check_nothing_cut(connection, change);
 		note(change, *affected);
+		note_stored(change, connection);
 	}
 	return is_done;
 }
@@ -365,8 +416,7 @@ change_rows_later(const KlusterChange *change)
 		return;
 	}
 	note(change, change->rows);
-	kluster_execute_later(connection_for(change, change->shard, KLUSTER_WRITE),
-						  with_hint(change, change->sql));
+	send_later(change, connection_for(change, change->shard, KLUSTER_WRITE));
 }
 
 static void
@@ -385,20 +435,24 @@ insert_later(const KlusterChange *change)
 	}
 	if (change->shard != KLUSTER_ALL_SHARDS)
 	{
-		kluster_execute_later(connection_for(change, change->shard, KLUSTER_WRITE), change->sql);
+		send_later(change, connection_for(change, change->shard, KLUSTER_WRITE));
 		return;
 	}
 	(void) change_one(change, first);
 	others = kluster_other_mirrors(kluster_connection(first, KLUSTER_WRITE));
 	foreach(cell, others)
-		kluster_execute_later(connection_for(change, (uint32) lfirst_int(cell), KLUSTER_WRITE), change->sql);
+		send_later(change, connection_for(change, (uint32) lfirst_int(cell), KLUSTER_WRITE));
 	list_free(others);
 }
 
 void
 kluster_change_later(const KlusterChange *change)
 {
-	if (change->operation == CMD_INSERT)
+	KlusterChange whole = with_rider(change);
+
+	if (whole.rider != NULL)
+		(void) kluster_change(&whole);
+	else if (change->operation == CMD_INSERT)
 		insert_later(change);
 	else
 		change_rows_later(change);

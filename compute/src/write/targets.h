@@ -65,6 +65,9 @@ typedef struct KlusterChange
 	bool
 		is_attempt; /* an INSERT that affects no row if a key or kluster_append_duplicate_failure() refuses one */
 
+	/* The logs of its table, if the shard has all their changes after this one. Their checks may then go with it. */
+	const List *references;
+	struct KlusterRider *rider; /* only for targets.c */
 } KlusterChange;
 
 /*

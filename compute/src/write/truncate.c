@@ -11,6 +11,7 @@
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
 
+#include "constraints/reference_known.h"
 #include "read/deparse.h"
 #include "remote/connection.h"
 #include "remote/transactions/isolation.h"
@@ -90,6 +91,7 @@ kluster_delete_all_rows(const List *relids)
 		else
 			(void) empty(relid);
 	}
+	kluster_forget_known_values(false);
 	if (linked != NIL)
 		empty_linked(linked);
 	foreach(cell, relids)

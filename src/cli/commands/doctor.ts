@@ -24,7 +24,7 @@ export function addDoctorCommand(program: Command, context: CliContext): void {
     .command('doctor')
     .summary('Compare the catalog with reality')
     .description(
-      'Compare the catalog with the real processes, directories, ports, replication and accounts,\nand indexes with the rows of small tables.\n' +
+      'Compare the catalog with the real processes, directories, ports, replication and accounts,\nand indexes and foreign keys with the rows of small tables.\n' +
         'For each difference, print what to do. Changes nothing without --repair.\n\n' +
         'Exit codes: 0 no difference, 1 differences, 2 something could not be checked.',
     )

@@ -10,6 +10,11 @@ import {
   type FlawedIndex,
   type IndexedTable,
 } from '../../engines/postgres/indexes.ts';
+import {
+  readReferencingTables,
+  readViolatedKeys,
+  type ReferencingTable,
+} from '../../engines/postgres/orphans.ts';
 import { readGroupedPartitions } from '../../engines/postgres/partition-groups.ts';
 import { EngineSqlError } from '../../engines/sql-error.ts';
 import type { SqlSession } from '../../engines/sql.ts';
@@ -35,7 +40,7 @@ const spareMs = 3000;
 const namesShown = 5;
 
 /**
- * The indexes and the groups of partitions of clusters that work, and that no job changes.
+ * The indexes, the foreign keys and the groups of partitions of clusters that work, and that no job changes.
  * @param readMs how long tables may be read
  */
 export async function examineIndexes(
@@ -78,6 +83,25 @@ export async function examineIndexes(
   };
 }
 
+function leftOut(tables: readonly string[]): string {
+  const more = tables.length > namesShown ? ` and ${String(tables.length - namesShown)} more` : '';
+  return `these tables were too large or locked: ${tables.slice(0, namesShown).join(', ')}${more}`;
+}
+
+/** @returns false if a table is locked, or the time is over */
+async function readWithin(session: SqlSession, ms: number, read: () => Promise<void>): Promise<boolean> {
+  await session.rows("SELECT set_config('statement_timeout', $1, false)", [String(ms)]);
+  try {
+    await read();
+    return true;
+  } catch (error) {
+    if (error instanceof EngineSqlError && ['57014', '55P03'].includes(error.sqlState ?? '')) return false;
+    throw error;
+  } finally {
+    await session.query('SET statement_timeout = 0');
+  }
+}
+
 /** That of one cluster. */
 class Examination implements IndexReport {
   readonly findings: Finding[] = [];
@@ -85,6 +109,8 @@ class Examination implements IndexReport {
   readonly where: string;
   readonly #readUntil: number;
   readonly #unread: string[] = [];
+  readonly #unsearched: string[] = [];
+  #referencingRows = 0;
   #rows = 0;
 
   constructor(where: string, readUntil: number) {
@@ -113,14 +139,28 @@ class Examination implements IndexReport {
     const partitions = await readGroupedPartitions(session);
     this.notices.push(...groupsApart(partitions, `${this.where} database ${database}`));
     for (const table of tables) if (table.hasColumns) await this.#compare(session, table);
+    for (const table of await readReferencingTables(session, database))
+      await this.#searchOrphans(session, table);
   }
 
   end(): void {
-    if (this.#unread.length === 0) return;
-    const more =
-      this.#unread.length > namesShown ? ` and ${String(this.#unread.length - namesShown)} more` : '';
-    const why = `these tables were too large or locked: ${this.#unread.slice(0, namesShown).join(', ')}${more}`;
-    this.notices.push(finding('indexes_not_compared', this.where, why));
+    if (this.#unread.length > 0)
+      this.notices.push(finding('indexes_not_compared', this.where, leftOut(this.#unread)));
+    if (this.#unsearched.length > 0)
+      this.notices.push(finding('orphans_not_searched', this.where, leftOut(this.#unsearched)));
+  }
+
+  async #searchOrphans(session: SqlSession, table: ReferencingTable): Promise<void> {
+    this.#referencingRows += table.rows;
+    const leftMs = Math.ceil(this.#readUntil - performance.now());
+    const search = async (): Promise<void> => {
+      for (const key of await readViolatedKeys(session, table)) {
+        const where = `${this.where} foreign key ${key} of ${placeText(table)}`;
+        this.findings.push(finding('orphans', where, 'rows refer to rows that do not exist'));
+      }
+    };
+    if (this.#referencingRows > mostRows || leftMs <= 0 || !(await readWithin(session, leftMs, search)))
+      this.#unsearched.push(placeText(table));
   }
 
   #report(
@@ -149,8 +189,7 @@ class Examination implements IndexReport {
    * @returns false if the table is locked, or the time is over
    */
   async #check(session: SqlSession, table: IndexedTable, readMs: number | null): Promise<boolean> {
-    await session.rows("SELECT set_config('statement_timeout', $1, false)", [String(readMs ?? 1000)]);
-    try {
+    return readWithin(session, readMs ?? 1000, async () => {
       for (const difference of await checkIndexes(session, table, {
         repairs: false,
         onlyMissing: readMs === null,
@@ -158,13 +197,7 @@ class Examination implements IndexReport {
         const why = `it has ${differenceText(difference)}`;
         this.findings.push(finding('index_differs', this.#placeOf(table, difference.index), why));
       }
-      return true;
-    } catch (error) {
-      if (error instanceof EngineSqlError && ['57014', '55P03'].includes(error.sqlState ?? '')) return false;
-      throw error;
-    } finally {
-      await session.query('SET statement_timeout = 0');
-    }
+    });
   }
 
   #placeOf(table: IndexedTable, index: string): string {

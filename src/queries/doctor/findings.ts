@@ -118,6 +118,9 @@ const remedies = {
     'A program has written to the shard directly. Queries can miss rows with a wrong entry. Run kluster doctor --repair.',
   indexes_not_compared:
     'If programs write to shards directly, compare these tables with kluster check-indexes.',
+  orphans:
+    'SELECT * FROM kluster.orphans(table) lists the missing values. Insert the referenced rows, or delete or change the others.',
+  orphans_not_searched: 'SELECT * FROM kluster.orphans(table) reads a table of any size, and locks no rows.',
   lock_left: 'The job has ended but still has a lock, so other jobs wait for ever. Restart the manager.',
 } as const satisfies Record<string, string>;
 

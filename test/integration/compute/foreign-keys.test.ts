@@ -1,5 +1,8 @@
 import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
+import { withPostgres } from '../../../src/engines/postgres/connection.ts';
+import { readReferencingTables, readViolatedKeys } from '../../../src/engines/postgres/orphans.ts';
+import { statementsWith } from '../../support/sql/statement-counts.ts';
 import { readShardedTables } from '../../../src/engines/postgres/sharded-tables.ts';
 import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { computeKeyAreas } from '../../support/sql/compute-key-areas.ts';
@@ -11,7 +14,7 @@ import {
 } from '../../support/second-compute-node.ts';
 import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
 
-/** Foreign keys that the compute node enforces, because no shard can. */
+/** Foreign keys, within a shard and between shards. */
 
 let pair: ServerPair;
 
@@ -33,7 +36,7 @@ test.each(Object.entries(computeKeyAreas))('%s', { timeout: 120_000 }, async (_a
 const definitionAt = async (shard: number, table: string): Promise<string> =>
   JSON.stringify(await rowsAt(pair.node, shard, `SHOW CREATE TABLE \`postgres_$$_public\`.${table}`));
 
-test('the shard enforces a key whenever it can, and has an index for the others', async () => {
+test('the shard gets a key whenever it can, and has an index for the others', async () => {
   const sql = pair.compute;
   await sql.query(`CREATE TABLE author (id int PRIMARY KEY) WITH (shard = 1);
     CREATE TABLE book (id int, author int CONSTRAINT written REFERENCES author) PARTITION BY LIST (id);
@@ -54,23 +57,106 @@ test('the shard enforces a key whenever it can, and has an index for the others'
   await sql.query('DROP TABLE book, author');
 });
 
-test('a shard runs its cascades until a trigger must see them', async () => {
-  const [early, other] = [await pair.node.session(), await pair.node.session()];
-  await other.query(`CREATE TABLE team (id int PRIMARY KEY) WITH (shard = 1); INSERT INTO team VALUES (1), (2);
-    CREATE TABLE player (team int REFERENCES team ON DELETE CASCADE); INSERT INTO player VALUES (1), (2);
-    CREATE FUNCTION tell() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE NOTICE ''%'', old; RETURN old; END';
-    CREATE TRIGGER on_update BEFORE UPDATE ON player FOR EACH ROW EXECUTE FUNCTION tell()`);
-  await early.query(
-    'PREPARE leave (int) AS DELETE FROM team WHERE id = $1; SET plan_cache_mode = force_generic_plan',
-  );
-  const told: unknown[] = [];
-  early.on('notice', ({ message }) => told.push(message));
-  expect(JSON.stringify((await early.query('EXPLAIN EXECUTE leave (1)')).rows)).toContain('Foreign Delete');
-  await early.query('EXECUTE leave (1)');
-  await other.query('CREATE TRIGGER on_delete BEFORE DELETE ON player FOR EACH ROW EXECUTE FUNCTION tell()');
-  await early.query('EXECUTE leave (2)');
-  expect(told).toEqual(['(2)']);
-  await other.query('DROP TABLE player, team; DROP FUNCTION tell');
+test('checks go with their writes, and in batches', async () => {
+  const sql = await pair.node.session();
+  await sql.query(`CREATE TABLE maker (id int PRIMARY KEY, code text UNIQUE) WITH (shard = 1);
+    CREATE TABLE tool (id int PRIMARY KEY, maker int REFERENCES maker DEFERRABLE, code text REFERENCES maker (code), n int);
+    CREATE TABLE shop (maker int REFERENCES maker) WITH (shard = 2);
+    CREATE TABLE topic (org varchar(9), id int, PRIMARY KEY (org, id)) WITH (distribute_by = org, partitions = 2);
+    CREATE TABLE reply (org varchar(9), topic bigint, FOREIGN KEY (org, topic) REFERENCES topic ON DELETE CASCADE) WITH (distribute_by = org, partitions = 2);
+    INSERT INTO maker SELECT g, g FROM generate_series(1, 300) g; INSERT INTO topic SELECT 'a', id FROM maker`);
+  const expected = {
+    "INSERT INTO tool VALUES (1, 1, '2', 0)": 1,
+    'INSERT INTO tool SELECT g, g, g FROM generate_series(2, 200) g': 2,
+    'INSERT INTO shop VALUES (1)': 2,
+    'INSERT INTO shop (maker) VALUES (1)': 1,
+    "UPDATE tool SET maker = 1, code = '2', n = 1 WHERE id = 1": 1,
+    "UPDATE tool SET n = 2, maker = 201, code = '2' WHERE id = 1": 4,
+    'UPDATE tool SET maker = 202 WHERE id = 1': 2,
+    "INSERT INTO reply SELECT 'a', generate_series(1, 50)": 1,
+    "DELETE FROM topic WHERE org = 'a' AND id = 299": 2,
+    "DELETE FROM topic WHERE org = 'a' AND id <= 50": 8,
+    'SET CONSTRAINTS ALL DEFERRED': 0,
+    'INSERT INTO tool (id, maker) VALUES (203, 203)': 1,
+    'INSERT INTO tool (maker, id) VALUES (204, 204)': 1,
+    'SET CONSTRAINTS tool_maker_fkey IMMEDIATE': 1,
+  };
+  // The first statements of a connection and of a transaction need more.
+  await sql.query('BEGIN');
+  await sql.query('DELETE FROM topic WHERE id = 300');
+  const counted: Record<string, number> = {};
+  const total = async (): Promise<number> =>
+    (await statementsWith(sql, ''))
+      .filter(({ query }) => !query.startsWith('SELECT'))
+      .reduce((sum, row) => sum + row.round_trips, 0);
+  for (const text of Object.keys(expected)) {
+    const before = await total();
+    await sql.query(text);
+    counted[text] = (await total()) - before;
+  }
+  await sql.query('COMMIT');
+  await sql.query('DROP TABLE shop, tool, maker, reply, topic');
+  expect(counted).toEqual(expected);
+});
+
+test('a superuser can disable the keys at one table, and orphans are found', async () => {
+  const [sql, other] = [await pair.node.session(), await pair.node.session()];
+  await sql.query(`CREATE TABLE band (id int PRIMARY KEY); INSERT INTO band VALUES (1), (2), (3);
+    CREATE TABLE fan (band int REFERENCES band ON DELETE CASCADE); INSERT INTO fan VALUES (1), (2), (3)`);
+  await other.query('ALTER TABLE fan DISABLE TRIGGER ALL');
+  await sql.query('INSERT INTO fan VALUES (9); DELETE FROM band WHERE id = 1');
+  await other.query('ALTER TABLE fan ENABLE TRIGGER ALL; ALTER TABLE band DISABLE TRIGGER ALL');
+  await expect(
+    sql.query('INSERT INTO fan VALUES (2); DELETE FROM band; INSERT INTO fan VALUES (2)'),
+  ).rejects.toMatchObject({ code: '23503' });
+  await sql.query('DELETE FROM band WHERE id = 2; ALTER TABLE band ENABLE TRIGGER ALL');
+  await sql.query('SET LOCAL session_replication_role = replica; DELETE FROM band');
+  const { rows } = await sql.query("SELECT missing FROM kluster.orphans('fan') ORDER BY 1");
+  expect(rows).toEqual(['2', '3', '9'].map((value) => ({ missing: `Key (band)=(${value})` })));
+  await withPostgres(pair.node.address, AbortSignal.timeout(30_000), async (session) => {
+    const table = (await readReferencingTables(session, 'postgres')).find(({ name }) => name === 'fan');
+    expect(table && (await readViolatedKeys(session, table))).toEqual(['fan_band_fkey']);
+  });
+  await sql.query('DROP TABLE fan, band');
+});
+
+test('the shard still enforces its keys for other writers', async () => {
+  const [sql, other] = [await pair.node.session(), await pair.node.session()];
+  const direct = (text: string): string =>
+    `SELECT kluster.execute_on_shard(1, '${text.replace('@', () => '`postgres_$$_public`.')}')`;
+  await sql.query(`CREATE TABLE tag (id int PRIMARY KEY, code int UNIQUE) WITH (shard = 1);
+    CREATE TABLE label (code int REFERENCES tag (code) INITIALLY DEFERRED);
+    CREATE FOREIGN TABLE mapped (code int) SERVER kluster OPTIONS (shard '1', remote_table 'label'); INSERT INTO tag VALUES (1, 1)`);
+  for (const text of [direct('INSERT INTO @label (code) VALUES (3)'), 'INSERT INTO mapped VALUES (3)'])
+    await expect(sql.query(text)).rejects.toMatchObject({ code: '23503' });
+  await sql.query('INSERT INTO label VALUES (3); INSERT INTO tag VALUES (3, 3)');
+  await other.query(`BEGIN; ${direct('UPDATE @tag SET code = 9 WHERE id = 1')}`);
+  await Promise.all([
+    expect(sql.query('INSERT INTO label VALUES (1)')).rejects.toMatchObject({ code: '23503' }),
+    other.query('SELECT pg_sleep(0.1); COMMIT'),
+  ]);
+  await sql.query('DROP FOREIGN TABLE mapped; DROP TABLE label, tag');
+});
+
+test('checks wait for rows whose commit has not reached their shard', async () => {
+  const [sql, deleter, inserter] = [
+    await pair.node.session(),
+    await pair.node.session(),
+    await pair.node.session(),
+  ];
+  await sql.query(`CREATE TABLE lake (id int PRIMARY KEY) WITH (shard = 1); INSERT INTO lake VALUES (1);
+    CREATE TABLE boat (id int PRIMARY KEY, lake int REFERENCES lake) WITH (shard = 2); CREATE TABLE oar (boat int REFERENCES boat)`);
+  await sql.query("SET kluster.fault_point = 'after_decision:pause'");
+  const commit = sql.query('INSERT INTO boat VALUES (1, 1)');
+  await eventually(async () => {
+    expect((await deleter.query("SELECT kluster.query_on_shard(2, 'XA RECOVER')")).rows).toHaveLength(1);
+  }, 10_000);
+  await Promise.all([
+    commit,
+    expect(deleter.query('DELETE FROM lake')).rejects.toMatchObject({ code: '23503' }),
+    inserter.query('INSERT INTO oar VALUES (1)'),
+  ]);
+  await deleter.query('DROP TABLE oar, boat, lake');
 });
 
 test('errors name the constraint, and show values only to those who may read them', async () => {
@@ -141,11 +227,9 @@ const keyTypes = [
   ['positive', 'positive', '1'],
 ] as const;
 
-// The row is not checked, so that it has no lock on the referenced row. A failover loses such locks too.
 test('a DELETE waits for a referencing row that is not committed, with keys of every type', async () => {
   const [writer, deleter] = [await pair.node.session(), await pair.node.session()];
   await writer.query("CREATE TYPE mood AS ENUM ('calm'); CREATE DOMAIN positive AS int CHECK (VALUE > 0)");
-  await writer.query('SET session_replication_role = replica');
   await deleter.query("SET statement_timeout = '200ms'");
   for (const [referenced, referencing, value] of keyTypes) {
     await pair.compute
@@ -153,13 +237,14 @@ test('a DELETE waits for a referencing row that is not committed, with keys of e
       CREATE TABLE keeper (id ${referencing} REFERENCES kept ON UPDATE SET NULL) WITH (shard = 2)`);
     await writer.query(`BEGIN; INSERT INTO keeper VALUES (${value})`);
     await expect(deleter.query('DELETE FROM kept'), referenced).rejects.toMatchObject({ code: '57014' });
-    await writer.query('ROLLBACK');
+    await writer.query('COMMIT');
+    await expect(writer.query('DELETE FROM kept'), referenced).rejects.toMatchObject({ code: '23503' });
     await pair.compute.query('DROP TABLE keeper, kept');
   }
   await writer.query('DROP TYPE mood; DROP DOMAIN positive');
 });
 
-const expectedCodes = new Set(['23503', '23505', '40P01']);
+const expectedCodes = new Set(['23503', '23505']);
 
 async function attempt(session: Client, statement: string): Promise<boolean> {
   try {
@@ -188,7 +273,7 @@ test.for(actions)(
     INSERT INTO shelf SELECT generate_series(1, 12)`);
     const [writer, deleter] = [await pair.node.session(), await pair.node.session()];
     for (let shelf = 1; shelf <= 12; shelf += 1) {
-      // Different delays lead to each order of the two statements, and to their deadlock.
+      // Different delays lead to each order of the two statements.
       const after = (steps: number): string =>
         `(SELECT ${String(shelf)} FROM pg_sleep(${String(steps * 0.002)}))`;
       const done = await Promise.all([
@@ -242,11 +327,12 @@ test('a compute node that comes later enforces the same keys', { timeout: 120_00
   await pair.compute.query(`CREATE TABLE season (id int PRIMARY KEY) PARTITION BY LIST (id);
     CREATE TABLE past PARTITION OF season FOR VALUES IN (1); CREATE TABLE game (season int REFERENCES season)`);
   await pair.compute.query(
-    'ALTER TABLE season DETACH PARTITION past; DROP TABLE past, game, season; CREATE TABLE last ()',
+    'ALTER TABLE season DETACH PARTITION past; DROP TABLE past, game, season; ALTER TABLE goal DISABLE TRIGGER ALL; CREATE TABLE last ()',
   );
   const second = await startSecondComputeNode(pair.node, 2, 25_623);
   const other = await eventually(() => second.session(), 60_000);
   await eventually(() => other.query('SELECT FROM last'), 60_000);
+  await other.query('INSERT INTO goal VALUES (4); ALTER TABLE goal ENABLE TRIGGER ALL');
   await expect(other.query('INSERT INTO goal VALUES (3)')).rejects.toMatchObject({ code: '23503' });
   await expect(other.query('DELETE FROM team WHERE id = 1')).rejects.toMatchObject({ code: '23503' });
   await other.query('DELETE FROM team WHERE id = 2');

@@ -22,10 +22,6 @@ export const refusals: readonly (readonly [string, string])[] = [
   ["SELECT currtid2('refused', '(0,1)')", 'currtid2() is not supported'],
   ['CREATE PUBLICATION changes FOR TABLE refused', 'tables on shards cannot be published'],
   [
-    'BEGIN; CREATE TABLE linked (id int REFERENCES refused); ALTER TABLE refused DISABLE TRIGGER ALL',
-    'cannot be disabled',
-  ],
-  [
     `CREATE CONSTRAINT TRIGGER t AFTER INSERT ON refused_parts DEFERRABLE FOR EACH ROW
         EXECUTE FUNCTION suppress_redundant_updates_trigger()`,
     'partition',

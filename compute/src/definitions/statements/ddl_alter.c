@@ -22,6 +22,7 @@
 #include "commands/comment.h"
 #include "commands/defrem.h"
 #include "commands/tablecmds.h"
+#include "definitions/keys/ddl_foreign_key_switch.h"
 #include "nodes/makefuncs.h"
 #include "optimizer/optimizer.h"
 #include "parser/parse_coerce.h"
@@ -711,15 +712,10 @@ prepare_command(Alteration *alteration, AlterTableCmd *command)
 				return command->subtype == AT_ClusterOn || !kluster_covers_parts(alteration->relid);
 			mark_clustered(alteration->relid, command->name);
 			return false;
+		case AT_EnableTrigAll:
 		case AT_DisableTrigAll:
-			if (!kluster_replaying() && kluster_foreign_keys_of(alteration->relid, 0) != NIL)
-				ereport(
-					ERROR,
-					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					 errmsg("the foreign keys of table \"%s\" cannot be disabled",
-							get_rel_name(alteration->relid)),
-					 errhint(
-						 "Use DISABLE TRIGGER USER. Make the keys DEFERRABLE, or drop them for the time.")));
+			kluster_switch_key_triggers(alteration->relid, alteration->name == NULL || alteration->name->inh,
+										command->subtype == AT_DisableTrigAll);
 			return true;
 		default:
 			return get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE ||

@@ -385,15 +385,6 @@ check_foreign_keys(const KlusterTableShape *after, const List *keys, uint32 shar
 	}
 }
 
-static bool
-may_have_orphans(const KlusterTableShape *shape)
-{
-	for (int i = 0; i < shape->foreign_key_count; i++)
-		if (shape->foreign_keys[i].not_valid)
-			return true;
-	return false;
-}
-
 static void
 alter_at_shard(const KlusterTableShape *before, const KlusterTableShape *after, uint32 shard)
 {
@@ -411,7 +402,7 @@ alter_at_shard(const KlusterTableShape *before, const KlusterTableShape *after, 
 		report(after, step->adds_key ? "building an index" : "changing the table");
 		alter = kluster_alter_step(after, shard, step);
 		/* MySQL would copy the table to check its rows, and it checks them whenever it copies the table. */
-		if (foreign_keys != NIL || may_have_orphans(before))
+		if (foreign_keys != NIL || before->foreign_key_count > 0)
 			alter.sql = psprintf("SET SESSION foreign_key_checks = 0; %s; SET SESSION foreign_key_checks = 1",
 								 alter.sql);
 		if (lnext(change.steps, cell) == NULL)

@@ -12,6 +12,8 @@
 /* Maximum size of the texts that one branch keeps. */
 #define MOST_BYTES (4 * 1024 * 1024)
 
+uint64 kluster_branch_epoch = 0;
+
 KlusterFootprint *
 kluster_footprint(KlusterConnection *connection)
 {
@@ -78,7 +80,7 @@ note_query(KlusterFootprint *footprint, const char *sql, int level)
 		const char *end = end_of_table(at);
 		KlusterUsedTable *table = end == NULL ? NULL : use_table(footprint, at, end);
 
-		if (table != NULL && locks)
+		if (table != NULL && locks && level != 0)
 			lower_level(&table->lock_level, level);
 		at = end != NULL ? end : kluster_skip_quoted(at);
 	}
@@ -137,10 +139,12 @@ kluster_note_statement(KlusterConnection *connection, const char *sql)
 	KlusterFootprint *footprint;
 	MemoryContext caller;
 
+	kluster_branch_epoch += connection->has_shard_keys;
 	if (!connection->begun)
 		return;
 	footprint = kluster_footprint(connection);
 	footprint->unanswered = NULL;
+	footprint->is_written |= connection->written;
 	caller = MemoryContextSwitchTo(footprint->context);
 	if (begins_with(sql, "INSERT "))
 		note_change(connection, sql, CMD_INSERT);
@@ -154,6 +158,22 @@ kluster_note_statement(KlusterConnection *connection, const char *sql)
 }
 
 void
+kluster_note_used_tables(KlusterConnection *connection, const char *sql)
+{
+	KlusterFootprint *footprint = kluster_footprint(connection);
+	MemoryContext caller = MemoryContextSwitchTo(footprint->context);
+
+	note_query(footprint, sql, 0);
+	MemoryContextSwitchTo(caller);
+}
+
+void
+kluster_note_stored_rows(KlusterConnection *connection)
+{
+	lower_level(&kluster_footprint(connection)->stored_level, connection->depth);
+}
+
+void
 kluster_note_answer(KlusterConnection *connection)
 {
 	KlusterFootprint *footprint = connection->footprint;
@@ -161,7 +181,7 @@ kluster_note_answer(KlusterConnection *connection)
 
 	if (footprint == NULL || footprint->unanswered == NULL)
 		return;
-	id = mysql_insert_id(connection->mysql);
+	id = connection->insert_id;
 	footprint->unanswered->first_id = id == 0 ? PG_UINT64_MAX : id;
 	footprint->unanswered = NULL;
 }
@@ -210,6 +230,8 @@ kluster_end_footprint_level(KlusterConnection *connection, int level, bool is_co
 
 	if (footprint == NULL)
 		return;
+	kluster_branch_epoch += !is_commit;
+	end_level(&footprint->stored_level, level, is_commit);
 	end_level(&footprint->unknown_level, level, is_commit);
 	foreach(cell, footprint->tables)
 		end_level(&((KlusterUsedTable *) lfirst(cell))->lock_level, level, is_commit);
@@ -240,6 +262,7 @@ kluster_forget_footprint(KlusterConnection *connection)
 
 	if (footprint == NULL)
 		return;
+	kluster_branch_epoch += footprint->is_written;
 	MemoryContextReset(footprint->context);
 	*footprint = (KlusterFootprint){.context = footprint->context};
 }

@@ -39,16 +39,28 @@ struct KlusterFootprint
 	bool has_any_table; /* it has sent text of a user, which may name tables in any way */
 	int unknown_level;	/* the outermost one at which such text may have changed rows; 0: none */
 
+	int stored_level; /* the outermost one at which rows were changed for sure; 0: none */
+	bool is_written;
+
 	MemoryContext context;
 	Size bytes;
 	KlusterSentChange *unanswered;
 };
+
+/* Changes when a branch loses locks or changes, and when it may change rows unnoticed. */
+extern uint64 kluster_branch_epoch;
 
 /* Empty if the connection has no branch. */
 extern KlusterFootprint *kluster_footprint(KlusterConnection *connection);
 
 /* Records a statement, after the savepoints for it are counted. Has no effect outside of a branch. */
 extern void kluster_note_statement(KlusterConnection *connection, const char *sql);
+
+/* Records only the tables of a query, and not its locks. */
+extern void kluster_note_used_tables(KlusterConnection *connection, const char *sql);
+
+/* The last statement changes rows in InnoDB, unless it fails. */
+extern void kluster_note_stored_rows(KlusterConnection *connection);
 
 /* The last statement has succeeded. */
 extern void kluster_note_answer(KlusterConnection *connection);

@@ -27,6 +27,9 @@ typedef enum KlusterPurpose
 /* Maximum length of a transaction's name: "<comp id>-<timestamp>-<local id>". */
 #define KLUSTER_XID_ROOM 40
 
+/* The bits of KlusterConnection.truths. */
+#define KLUSTER_MOST_TRUTHS 64
+
 /* State of a branch at the end of its transaction. */
 typedef enum KlusterPrepared
 {
@@ -103,6 +106,13 @@ struct KlusterConnection
 	KlusterResult *stream; /* the result that reads them; NULL: none */
 	char *later;		   /* the statement whose answer nobody has waited for yet; NULL: none */
 	KlusterBlame blame;	   /* of the statement; without `raise`: it changes no table */
+
+	/* Of the last statement in the reply that had no rows ... */
+	uint64 affected;
+	uint64 insert_id;
+	uint64 truths; /* ... and the columns with a 1 in the last row that kluster_receive() has skipped */
+
+	uint64 settled_session; /* the `number` with which kluster_await_recovered() has run */
 
 	/* For reads from replicas. Times are those of kluster_clock(). */
 	uint32 replica;		   /* the node that it leads to; 0: the primary */

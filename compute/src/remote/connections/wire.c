@@ -160,6 +160,8 @@ kluster_advance_to_rows(KlusterConnection *connection, KlusterOutcome *outcome, 
 														   : mysql_use_result(connection->mysql);
 			return connection->rows != NULL;
 		}
+		connection->affected = mysql_affected_rows(connection->mysql);
+		connection->insert_id = mysql_insert_id(connection->mysql);
 		if (!mysql_more_results(connection->mysql))
 		{
 			connection->in_reply = false;
@@ -170,6 +172,16 @@ kluster_advance_to_rows(KlusterConnection *connection, KlusterOutcome *outcome, 
 		if (!kluster_finish_step(connection, KLUSTER_STEP_NEXT, outcome, until))
 			return false;
 	}
+}
+
+static uint64
+truths_in(MYSQL_ROW row, unsigned int columns)
+{
+	uint64 truths = 0;
+
+	for (unsigned int i = 0; i < Min(columns, KLUSTER_MOST_TRUTHS); i++)
+		truths |= (uint64) (row[i] != NULL && row[i][0] == '1') << i;
+	return truths;
 }
 
 bool
@@ -186,6 +198,8 @@ kluster_skip_reply(KlusterConnection *connection, TimestampTz until)
 				return false;
 			if (outcome.row == NULL)
 				kluster_release_rows(connection);
+			else
+				connection->truths = truths_in(outcome.row, mysql_num_fields(connection->rows));
 		}
 		if (mysql_errno(connection->mysql) != 0 || !mysql_more_results(connection->mysql))
 		{

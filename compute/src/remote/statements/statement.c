@@ -97,6 +97,17 @@ kluster_execute_unless(KlusterConnection *connection, const char *sql, uint64 *a
 	return kluster_execute_as(connection, sql, sql, affected, is_expected);
 }
 
+bool
+kluster_execute_and_ask(KlusterConnection *connection, const char *sql, const char *query, uint64 *affected,
+						bool (*is_expected)(KlusterConnection *))
+{
+	if (!kluster_execute_as(connection, psprintf("%s; %s", sql, query), sql, NULL, is_expected))
+		return false;
+	kluster_note_used_tables(connection, query);
+	*affected = connection->affected;
+	return true;
+}
+
 void
 kluster_execute(KlusterConnection *connection, const char *sql, uint64 *affected)
 {

@@ -17,4 +17,8 @@ extern bool kluster_execute_unless(KlusterConnection *connection, const char *sq
 extern bool kluster_execute_as(KlusterConnection *connection, const char *sql, const char *effect,
 							   uint64 *affected, bool (*is_expected)(KlusterConnection *));
 
+/* The same for a change, followed by a query for one row of truth values. These are in `connection->truths` afterwards. */
+extern bool kluster_execute_and_ask(KlusterConnection *connection, const char *sql, const char *query,
+									uint64 *affected, bool (*is_expected)(KlusterConnection *));
+
 #endif

@@ -9,6 +9,7 @@
 
 #include "base/wait_note.h"
 #include "remote/connection.h"
+#include "remote/connections/state.h"
 #include "remote/statements/global_transaction.h"
 #include "remote/transactions/commit_wait.h"
 
@@ -64,4 +65,15 @@ kluster_await_prepared(uint32 shard)
 		CHECK_FOR_INTERRUPTS();
 	}
 	kluster_end_wait();
+}
+
+void
+kluster_await_recovered(uint32 shard)
+{
+	KlusterConnection *connection = kluster_connection(shard, KLUSTER_READ);
+
+	if (connection->settled_session == kluster_connection_number(connection))
+		return;
+	kluster_await_prepared(shard);
+	connection->settled_session = kluster_connection_number(connection);
 }

@@ -12,4 +12,10 @@
 /* Returns when the branches that are prepared on the shard now have ended. */
 extern void kluster_await_prepared(uint32 shard);
 
+/*
+ * The same for branches from before a restart or a failover, which have lost the locks of rows that they have not changed. They are older
+ * than any connection, so each asks only once.
+ */
+extern void kluster_await_recovered(uint32 shard);
+
 #endif

@@ -50,6 +50,7 @@
 #include "base/settings.h"
 #include "remote/connections/connect.h"
 #include "remote/connections/failure.h"
+#include "remote/connections/footprint.h"
 #include "remote/connections/settle.h"
 #include "remote/connections/wait.h"
 #include "remote/connections/wire.h"
@@ -170,11 +171,10 @@ commit_in_one_phase(KlusterConnection *connection)
 }
 
 static void
-prepare_all(List *writers)
+prepare_together(List *writers)
 {
 	ListCell *cell;
 
-	kluster_fault("before_prepare");
 	foreach(cell, writers)
 	{
 		KlusterConnection *connection = lfirst(cell);
@@ -197,6 +197,24 @@ prepare_all(List *writers)
 			kluster_fail(connection, "XA PREPARE");
 		connection->prepared = KLUSTER_PREPARED;
 	}
+}
+
+/*
+ * MySQL releases the locks of a branch without changes when it is prepared. Whoever gets one of them must find the other branches
+ * prepared already (commit_wait.h).
+ */
+static void
+prepare_all(List *writers)
+{
+	List *changing = NIL;
+	ListCell *cell;
+
+	foreach(cell, writers)
+		if (kluster_footprint(lfirst(cell))->stored_level != 0)
+			changing = lappend(changing, lfirst(cell));
+	kluster_fault("before_prepare");
+	prepare_together(changing);
+	prepare_together(list_difference_ptr(writers, changing));
 	kluster_fault("after_prepare");
 }
 

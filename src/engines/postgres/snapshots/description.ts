@@ -22,6 +22,8 @@ export const describingSettings = {
 
 /** What the extension notes in `pg_depend AS d`: keys of the compute nodes, shards that nobody has named, generated partitions. */
 export const isMark = `(d.classid = 'pg_constraint'::regclass AND d.refclassid = 'pg_foreign_server'::regclass
+  OR d.classid = 'pg_constraint'::regclass AND d.refclassid = 'pg_class'::regclass AND d.refobjsubid = 0 AND d.deptype = 'n'
+     AND EXISTS (SELECT FROM pg_constraint AS key WHERE key.oid = d.objid AND key.contype = 'f' AND d.refobjid IN (key.conrelid, key.confrelid))
   OR d.classid = 'pg_class'::regclass AND d.refclassid = 'pg_foreign_data_wrapper'::regclass
   OR d.classid = 'pg_class'::regclass AND d.refclassid = d.classid AND d.deptype = 'a'
      AND EXISTS (SELECT FROM pg_inherits WHERE inhrelid = d.objid AND inhparent = d.refobjid))`;

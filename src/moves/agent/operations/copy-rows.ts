@@ -99,6 +99,7 @@ const writersAt = (address: SqlAddress, signal: AbortSignal): readonly Opener<Sq
 /** Disables triggers and foreign key checks, because rows arrive unchanged and in any order. */
 async function prepareWriter(session: SqlSession): Promise<void> {
   await session.query('SET session_replication_role = replica');
+  // For compute nodes before extension 1.9.
   await session.query(
     "SELECT kluster.execute_on_shard(id, 'SET SESSION foreign_key_checks = 0') FROM kluster.shards()",
   );
