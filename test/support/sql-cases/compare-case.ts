@@ -7,6 +7,7 @@ import type { SqlCase } from './case-file.ts';
 import { rememberGlobals } from './globals.ts';
 import { CaseSession, openClient, type Exchange } from './case-session.ts';
 import {
+  deadlockCheckMs,
   playOnCluster,
   playOnPostgres,
   usualPatience,
@@ -34,6 +35,7 @@ type Defer = (cleanup: () => Promise<unknown>) => void;
 async function prepareRoles(cluster: Client, monitor: Client, password: string): Promise<void> {
   const role = escapeIdentifier(cluster.user ?? '');
   await monitor.query(`CREATE ROLE ${role} LOGIN CREATEDB CREATEROLE PASSWORD ${escapeLiteral(password)}`);
+  await monitor.query(`ALTER ROLE ${role} SET deadlock_timeout = ${deadlockCheckMs}`);
   const { rows } = await cluster.query<{ name: string; setting: string }>(
     'SELECT name, setting FROM pg_settings WHERE name = ANY ($1)',
     [copiedSettings],
@@ -84,7 +86,8 @@ async function playBoth(
     throw new Error(`on PostgreSQL, ${errorText(error)}`);
   });
   const there: Sessions = [await open(nodes[0]), await open(nodes[1])];
-  const found = await playOnCluster(requests, there, { model, ...patience });
+  const monitors = [cluster, await administer(nodes[1])] as const;
+  const found = await playOnCluster(requests, there, { model, monitors, ...patience });
   // They may have left transactions open.
   for (const session of there) await session.close();
   return {
