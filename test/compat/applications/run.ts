@@ -48,6 +48,20 @@ const applications: readonly Application[] = [
     install: [['mvn', '--batch-mode', '--quiet', 'dependency:copy-dependencies', '-DoutputDirectory=jars']],
     command: ['java', '--class-path', 'jars/*', 'Migrate.java'],
   },
+  {
+    name: 'mlflow',
+    install: [
+      ['python3', '-m', 'venv', 'mlflow-env'],
+      ['mlflow-env/bin/pip', 'install', '--quiet', 'mlflow-skinny==3.19.0', 'alembic', 'psycopg2-binary'],
+    ],
+    command: ['mlflow-env/bin/python', 'model-registry.py'],
+  },
+  {
+    name: 'activerecord',
+    // Only a check: the libraries are those of the system, on Debian ruby-activerecord and ruby-pg.
+    install: [['ruby', '-e', 'require "active_record"; require "pg"']],
+    command: ['ruby', 'forum.rb'],
+  },
 ];
 const deadlineMs = 600_000;
 
