@@ -467,8 +467,8 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 		kluster_keep_trigger_order_of_copy(castNode(CopyStmt, statement));
 	if (IsA(statement, ConstraintsSetStmt))
 		kluster_set_timings(castNode(ConstraintsSetStmt, statement));
-	/* Their connections would keep DDL from the tables that they have read. */
-	if (kluster_has_snapshots_aside() && IsTransactionState() && GetCommandLogLevel(statement) <= LOGSTMT_MOD)
+	/* The snapshots of statements would keep DDL from the tables that they have read. */
+	if (kluster_has_branches() && IsTransactionState() && GetCommandLogLevel(statement) <= LOGSTMT_MOD)
 		kluster_end_statement_snapshots();
 	kluster_check_isolation_reset(statement);
 	kluster_isolate_utility(statement);

@@ -145,6 +145,7 @@ begin_query(EState *estate, bool is_cursor)
 {
 	List *scans = kluster_scans_of(estate);
 	bool repeats = false;
+	bool locks = false;
 	bool checks_again = false;
 	List *shards;
 	ListCell *cell;
@@ -155,6 +156,7 @@ begin_query(EState *estate, bool is_cursor)
 
 		scan->has_query_begun = true;
 		repeats |= scan->repeats;
+		locks |= scan->access != KLUSTER_READ;
 		/* For a row that has changed, PostgreSQL runs the subqueries in its conditions again, with the same snapshot. */
 		checks_again |= scan->candidates != NULL && scan->node->ss.ps.subPlan != NIL;
 	}
@@ -164,10 +166,11 @@ begin_query(EState *estate, bool is_cursor)
 	shards = shards_of(scans, is_cursor, checks_again);
 	if (shards == NIL)
 		return;
-	kluster_take_statement_snapshots(shards,
-									 !only_reads(estate->es_plannedstmt) &&
-										 (repeats || checks_again || has_portions(scans)),
-									 before_end);
+	if (!only_reads(estate->es_plannedstmt) && (repeats || locks || checks_again || has_portions(scans)))
+		kluster_take_statement_snapshots(shards, KLUSTER_READ_BESIDE_WRITES, before_end);
+	else
+		kluster_take_statement_snapshots(shards, is_cursor ? KLUSTER_READ_LATER : KLUSTER_READ_AT_ONCE,
+										 before_end);
 	become_owner(estate);
 }
 

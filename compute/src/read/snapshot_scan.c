@@ -52,12 +52,11 @@ for_newest_rows(const KlusterScan *scan, const char *plain)
 	KlusterFinder *finder =
 		kluster_find_rows(locker, &(KlusterRowSearch){.condition = rows.condition, .needs_newest = true});
 	const List *found = kluster_next_found(finder);
-	bool is_complete = true;
+	bool is_complete = kluster_next_found(finder) == NIL;
 
 	/* A change still compares them with the snapshot. */
 	scan->candidates->are_locked = !locker->is_for_change;
-	while (kluster_next_found(finder) != NIL)
-		is_complete = false;
+	kluster_end_finder(finder);
 	if (!is_complete)
 		return psprintf("%s%s", plain, clause);
 	return psprintf("SELECT /*+ %s */%s FROM %s WHERE %s AND (%s)%s", kluster_key_hint(&rows),

@@ -8,6 +8,7 @@
 #include "catalog/pg_type.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
+#include "parser/parse_coerce.h"
 #include "parser/parsetree.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
@@ -95,20 +96,29 @@ is_about_transactions(Oid function, void *context)
 }
 
 /* An xid has no order, so those who want one make a number of its text. */
+typedef struct Casts
+{
+	bool from_xid;
+	bool to_number;
+} Casts;
+
 static bool
 needs_real_ids(Node *node, void *context)
 {
-	const CoerceViaIO *inner =
-		node != NULL && IsA(node, CoerceViaIO) ? (CoerceViaIO *) ((CoerceViaIO *) node)->arg : NULL;
+	Casts *casts = context;
 
 	if (node == NULL)
 		return false;
-	if (check_functions_in_node(node, is_about_transactions, NULL) ||
-		(inner != NULL && IsA(inner, CoerceViaIO) && exprType((Node *) inner->arg) == XIDOID))
+	if (IsA(node, CoerceViaIO))
+	{
+		casts->from_xid |= exprType((Node *) ((CoerceViaIO *) node)->arg) == XIDOID;
+		casts->to_number |= TypeCategory(exprType(node)) == TYPCATEGORY_NUMERIC;
+	}
+	if (check_functions_in_node(node, is_about_transactions, NULL) || (casts->from_xid && casts->to_number))
 		return true;
 	if (IsA(node, Query))
-		return query_tree_walker((Query *) node, needs_real_ids, NULL, 0);
-	return expression_tree_walker(node, needs_real_ids, NULL);
+		return query_tree_walker((Query *) node, needs_real_ids, context, 0);
+	return expression_tree_walker(node, needs_real_ids, context);
 }
 
 static bool
@@ -118,7 +128,7 @@ has_column(const PlannerInfo *root, Oid relid, AttrNumber column)
 		return column == TableOidAttributeNumber ||
 			   (column == SelfItemPointerAttributeNumber && kluster_table(relid)->row_column != NULL);
 	for (; root != NULL; root = root->parent_root)
-		if (needs_real_ids((Node *) root->parse, NULL))
+		if (needs_real_ids((Node *) root->parse, &(Casts){0}))
 			return false;
 	return kluster_table(relid)->has_stamps;
 }
@@ -170,10 +180,13 @@ kluster_check_returning(const ModifyTable *plan, Oid relid)
 {
 	ListCell *cell;
 
+	if (plan != NULL &&
+		(has_version((Node *) plan->onConflictSet, NULL) || has_version(plan->onConflictWhere, NULL)))
+		refuse(relid, MinTransactionIdAttributeNumber);
 	foreach(cell, returned_system_columns(plan))
 		if (lfirst_int(cell) != TableOidAttributeNumber &&
 			(lfirst_int(cell) != MinTransactionIdAttributeNumber || !kluster_table(relid)->has_stamps ||
-			 needs_real_ids(linitial(plan->returningLists), NULL)) &&
+			 needs_real_ids(linitial(plan->returningLists), &(Casts){0})) &&
 			(lfirst_int(cell) != MaxTransactionIdAttributeNumber || plan->operation != CMD_INSERT))
 			refuse(relid, (AttrNumber) lfirst_int(cell));
 }

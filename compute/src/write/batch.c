@@ -147,6 +147,7 @@ add_birth(KlusterBatch *batch, bool changes_key)
 		batch->rebirth = kluster_rebirth_text(kluster_row_locker(RelationGetRelid(batch->modify->relation),
 																 "r0", LCS_FORUPDATE),
 											  NULL);
+	batch->text_bytes += changes_key ? strlen(batch->rebirth) : 0;
 	batch->births = lappend(batch->births, changes_key ? batch->rebirth : KLUSTER_BIRTH);
 }
 

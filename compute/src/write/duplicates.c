@@ -2,11 +2,13 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "tcop/pquery.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
 #include "base/quote.h"
 #include "read/locking/key_wait.h"
+#include "read/row_digest.h"
 #include "read/snapshot_rows.h"
 #include "remote/connection.h"
 #include "remote/transactions/isolation.h"
@@ -14,8 +16,8 @@
 #include "write/arbiter.h"
 #include "write/duplicates.h"
 
-/* After so many writers in a row, the row is taken as this transaction sees it. */
-#define MOST_WAITS 10
+/* After so many writers in a row, a row that keeps its keys counts as existing. */
+#define MOST_WAITS 3
 
 #define CASE_BRANCHES 64
 
@@ -23,8 +25,9 @@ typedef struct Search
 {
 	KlusterRowLocker *locker;
 	const KlusterArbiter *arbiter;
-	List *positions; /* of the new rows that can have a duplicate ... */
-	List *keys; /* ... and for each its values, or its WHERE clause if the arbiter has no list of columns */
+	bool is_last_work; /* of its transaction */
+	List *keys;		   /* different values, or WHERE clauses if the arbiter has no list of columns */
+	bool *exists;	   /* for each of them */
 } Search;
 
 /* The shard tries the branches of a CASE one after the other, but searches a list by halves. */
@@ -97,25 +100,46 @@ read_rows(const Search *search, KlusterConnection *connection, const char *sql)
 
 /* Returns the rows that others are writing, or have just written. */
 static List *
-compare_views(const Search *search, const char *sql, bool is_last, bool *exists)
+compare_views(const Search *search, const char *sql, bool is_last)
 {
 	uint32 shard = search->locker->shard;
-	KlusterFoundRow *newest =
-		read_rows(search, kluster_ddl_connection(shard),
-				  psprintf("SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; %s", sql));
-	const KlusterFoundRow *seen =
-		newest == NULL ? NULL : read_rows(search, kluster_connection(shard, KLUSTER_READ), sql);
+	KlusterFoundRow *seen = read_rows(search, kluster_connection(shard, KLUSTER_READ), sql);
+	KlusterFoundRow *newest = NULL;
 	List *written = NIL;
 
 	if (seen != NULL && kluster_uses_snapshots())
 		kluster_before_read(&(KlusterRead){shard, sql, search->locker->relid, true});
-	for (int i = 0; newest != NULL && i < list_length(search->keys); i++)
-		if (seen != NULL && seen[i].key != NULL &&
-			(is_last || (seen[i].version == newest[i].version && seen[i].birth == newest[i].birth)))
-			exists[list_nth_int(search->positions, i)] = true;
-		else if (newest[i].key != NULL)
-			written = lappend(written, &newest[i]);
+	/* Otherwise the INSERT waits for an uncommitted row, and its lock ends right afterwards. */
+	if (seen != NULL || !search->is_last_work)
+		newest = read_rows(search, kluster_ddl_connection(shard),
+						   psprintf("SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; %s", sql));
+	for (int i = 0; i < list_length(search->keys); i++)
+	{
+		bool is_seen = seen != NULL && seen[i].key != NULL;
+		bool is_there = newest != NULL && newest[i].key != NULL;
+
+		search->exists[i] = is_seen && is_there && seen[i].birth == newest[i].birth &&
+							(is_last || seen[i].version == newest[i].version);
+		if (!search->exists[i] && (is_seen || is_there))
+			written = lappend(written, is_there ? &newest[i] : &seen[i]);
+	}
 	return written;
+}
+
+/* Returns its position. */
+static int
+add_key(Search *search, HTAB *known, const StringInfoData *key)
+{
+	int position = 0;
+
+	if (kluster_note(known, key->data, key->len))
+	{
+		search->keys = lappend(search->keys, pstrdup(key->data));
+		return list_length(search->keys) - 1;
+	}
+	while (strcmp(list_nth(search->keys, position), key->data) != 0)
+		position++;
+	return position;
 }
 
 static void
@@ -124,30 +148,35 @@ find_by(KlusterModify *modify, KlusterArbiter *arbiter, TupleTableSlot **rows, i
 	Search search = {kluster_row_locker(RelationGetRelid(modify->relation),
 										kluster_identifier(modify->table->table), LCS_FORSHARE),
 					 arbiter};
+	int *positions = palloc(sizeof(int) * count);
+	HTAB *known = kluster_make_digests();
 	const char *sql;
 
 	for (int i = 0; i < count; i++)
-		if (!exists[i] && kluster_make_key(modify, arbiter, rows[i]))
-		{
-			search.positions = lappend_int(search.positions, i);
-			search.keys = lappend(search.keys, pstrdup(arbiter->columns == NULL ? arbiter->key.data
-																				: arbiter->values.data));
-		}
+		positions[i] =
+			exists[i] || !kluster_make_key(modify, arbiter, rows[i])
+				? -1
+				: add_key(&search, known, arbiter->columns == NULL ? &arbiter->key : &arbiter->values);
 	if (search.keys == NIL)
 		return;
+	search.exists = palloc(sizeof(bool) * list_length(search.keys));
+	search.is_last_work = !IsTransactionBlock() && ActivePortal != NULL &&
+						  modify->estate->es_sourceText == ActivePortal->sourceText;
 	sql = text_of(&search);
-	kluster_await(kluster_connection(search.locker->shard, KLUSTER_READ));
+
 	if (kluster_uses_snapshots())
 		kluster_require_table_in_snapshot(search.locker->relid, search.locker->shard);
 	for (int waits = 0;; waits++)
 	{
-		const List *written = compare_views(&search, sql, waits == MOST_WAITS, exists);
+		const List *written = compare_views(&search, sql, waits == MOST_WAITS);
 
 		/* With a snapshot, rows that still differ are a conflict, which the INSERT reports. */
 		if (written == NIL || waits == (kluster_uses_snapshots() ? 1 : MOST_WAITS))
-			return;
+			break;
 		kluster_await_writers(search.locker, written);
 	}
+	for (int i = 0; i < count; i++)
+		exists[i] |= positions[i] >= 0 && search.exists[positions[i]];
 }
 
 void

@@ -233,7 +233,7 @@ start_text(KlusterModify *modify, StringInfo out, const char *verb)
 			appendStringInfoChar(out, ',');
 		kluster_append_identifier(out, ((KlusterWrittenColumn *) lfirst(cell))->name);
 	}
-	if (modify->birth != NULL)
+	if (modify->table->has_stamps)
 		appendStringInfo(out, "%s`" KLUSTER_BIRTH "`,`" KLUSTER_ROW_VERSION "`",
 						 modify->columns == NIL ? "" : ",");
 	appendStringInfoString(out, ") VALUES ");
@@ -244,8 +244,7 @@ kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *
 {
 	prepare_conflicts(modify, plan, target);
 	kluster_begin_stored_rows(modify);
-	if (modify->table->has_stamps)
-		modify->birth = psprintf(INT64_FORMAT, kluster_new_birth());
+
 	modify->returns_header = kluster_returns_header(plan);
 	/*
 	 * Rows are not collected if there are triggers, which must see the earlier rows, or if conflicts must be
@@ -422,8 +421,9 @@ append_row(KlusterModify *modify, StringInfo start, TupleTableSlot *slot)
 			appendStringInfoChar(out, ',');
 		kluster_append_written(out, lfirst(cell), slot);
 	}
-	if (modify->birth != NULL)
-		appendStringInfo(out, "%s%s,%u", modify->columns == NIL ? "" : ",", modify->birth,
+	if (modify->table->has_stamps)
+		appendStringInfo(out, "%s%s,%u", modify->columns == NIL ? "" : ",",
+						 modify->birth != NULL ? modify->birth : psprintf(INT64_FORMAT, kluster_new_birth()),
 						 kluster_own_version());
 	appendStringInfoChar(out, ')');
 	add_search(modify, slot);

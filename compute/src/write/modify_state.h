@@ -54,7 +54,7 @@ typedef struct KlusterModify
 		*candidates;	  /* of its scan (recheck.h); NULL: the scan locks the rows, or there is none */
 	const List *assigned; /* attribute numbers, in the order of the plan */
 	Bitmapset *protected; /* kluster_protected_columns(), if it can update rows */
-	char *birth;		  /* of the next new row, in MySQL; NULL: the table has no stamps */
+	char *birth;		  /* of the next new row, in MySQL; NULL: it has not moved here */
 	KlusterIdentity *stored_key;	 /* for kluster_note_stored(); NULL: the rows are not recorded */
 	struct KlusterRowReader *reader; /* stored_row.h; NULL: not needed yet */
 	EState *estate;

@@ -111,7 +111,8 @@ pass_birth(const KlusterModify *modify, KlusterModify *inserter)
 {
 	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
 
-	pfree(inserter->birth);
+	if (inserter->birth != NULL)
+		pfree(inserter->birth);
 	inserter->birth =
 		MemoryContextStrdup(modify->estate->es_query_cxt,
 							kluster_rebirth_text(modify->candidates->locker, modify->identity->locked));
@@ -140,7 +141,7 @@ kluster_store_moved(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot
 	map = kluster_map_to_partition(partition, estate);
 	if (map != NULL)
 		row = execute_attr_map_slot(map->attrMap, row, partition->ri_PartitionTupleSlot);
-	if (kluster_inserter(partition)->birth != NULL && modify->table->has_stamps)
+	if (modify->candidates != NULL)
 		pass_birth(modify, kluster_inserter(partition));
 	if (!insert(estate, partition, row))
 		return false;

@@ -152,11 +152,6 @@ kluster_attempt_searched(KlusterSearchedChange *searched, int flags, uint64 *aff
 	return false;
 }
 
-static void
-keep_nothing(void)
-{
-}
-
 void
 kluster_find_together(const List *changes)
 {
@@ -170,7 +165,7 @@ kluster_find_together(const List *changes)
 	has_snapshots = !IsolationUsesXactSnapshot() && kluster_consistent_reads != KLUSTER_CONSISTENT_OFF &&
 					!((KlusterSearchedChange *) linitial(changes))->search.needs_newest;
 	if (has_snapshots)
-		kluster_take_statement_snapshots(shards, false, keep_nothing);
+		kluster_take_statement_snapshots(shards, KLUSTER_READ_AT_ONCE, NULL);
 	foreach(cell, changes)
 	{
 		KlusterSearchedChange *searched = lfirst(cell);
@@ -311,5 +306,6 @@ kluster_change_searched(KlusterSearchedChange *searched, bool defers)
 	}
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(portion);
+	kluster_end_finder(searched->finder);
 	return affected;
 }

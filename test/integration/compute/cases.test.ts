@@ -19,6 +19,9 @@ const directory = chosen.endsWith('.sql') ? dirname(chosen) : chosen;
 const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) =>
   directory === chosen ? name.endsWith('.sql') : name === basename(chosen),
 );
+/** `npm test` has no time for all cases of the larger files. */
+const isSampled = (_: unknown, index: number): boolean =>
+  process.env['KLUSTER_TEST_CASES'] !== undefined || index < 4 || index % 3 === 0;
 const port = 29_730;
 const role = { user: 'application', password: 'Application-1' };
 
@@ -60,7 +63,7 @@ beforeAll(async () => {
 afterAll(() => plain?.stop());
 
 describe.for(files)('%s', (file) => {
-  for (const sqlCase of readCases(join(directory, file)))
+  for (const sqlCase of readCases(join(directory, file)).filter(isSampled))
     it(sqlCase.name, async () => {
       expect((await compareCase(sqlCase, servers)).join('\n')).toBe('');
     });

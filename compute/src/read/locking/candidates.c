@@ -14,6 +14,7 @@
 #include "read/own_changes.h"
 #include "read/row_identity.h"
 #include "read/scan.h"
+#include "read/snapshot_rows.h"
 #include "remote/connections/state.h"
 #include "remote/connections/wire.h"
 #include "remote/transactions/isolation.h"
@@ -60,6 +61,7 @@ kluster_begin_candidates(KlusterScan *scan, const List *plan)
 	locker->policy = intVal(list_nth(plan, KLUSTER_LOCK_POLICY));
 	locker->fields = strVal(list_nth(plan, KLUSTER_LOCK_FIELDS));
 	locker->is_for_change = (candidates->flags & KLUSTER_LOCKS_FOR_CHANGE) != 0;
+	locker->is_for_cursor = (candidates->flags & KLUSTER_LOCKS_FOR_CURSOR) != 0;
 	locker->is_ordered = (candidates->flags & KLUSTER_LOCKS_IN_ORDER) != 0;
 	locker->keeps_values = (candidates->flags & KLUSTER_LOCKS_WITH_OTHERS) != 0;
 	if (locker->strength == LCS_FORKEYSHARE)
@@ -72,7 +74,8 @@ kluster_may_attempt(const KlusterCandidates *candidates)
 {
 	return candidates != NULL && (candidates->flags & KLUSTER_LOCKS_AT_ONCE) != 0 &&
 		   !IsolationUsesXactSnapshot() && candidates->scan->order == NULL &&
-		   candidates->scan->portions == NULL && candidates->scan->lookups == NULL;
+		   candidates->scan->portions == NULL && candidates->scan->lookups == NULL &&
+		   list_length(kluster_scans_of(candidates->scan->node->ss.ps.state)) == 1;
 }
 
 const char *
@@ -232,12 +235,33 @@ kluster_is_own_change(const KlusterCandidates *candidates, const KlusterFoundRow
 	return is_own;
 }
 
+/* PostgreSQL checks the rows of the other tables in a join from copies, which have no ctid and no xmin. */
+static void
+require_complete_copies(EState *estate)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_scans_of(estate))
+	{
+		const KlusterScan *scan = lfirst(cell);
+		const ExecRowMark *mark = ExecFindRowMark(estate, ((Scan *) scan->node->ss.ps.plan)->scanrelid, true);
+
+		for (int i = 0; mark != NULL && mark->markType == ROW_MARK_COPY &&
+						((ForeignScan *) scan->node->ss.ps.plan)->fsSystemCol && i < scan->fields;
+			 i++)
+			if (scan->attributes[i] < 0)
+				kluster_raise_concurrent_update();
+	}
+}
+
 void
 kluster_store_locked(const KlusterCandidates *candidates, const KlusterFoundRow *row, ItemPointer ctid,
 					 TupleTableSlot *slot)
 {
 	MemoryContext caller = MemoryContextSwitchTo(candidates->context);
 
+	if (row->has_changed)
+		require_complete_copies(candidates->scan->node->ss.ps.state);
 	kluster_fill_slot(candidates->scan, slot, row->values, row->lengths);
 	ExecMaterializeSlot(slot);
 	slot->tts_tid = *ctid;

@@ -1,6 +1,8 @@
 /* find.c: reads the rows that match a condition, without locks. */
 #include "postgres.h"
 
+#include "utils/lsyscache.h"
+
 #include "read/locking/locker.h"
 #include "read/locking/stamps.h"
 #include "read/row_digest.h"
@@ -88,9 +90,22 @@ kluster_next_found(KlusterFinder *finder)
 		row.changes_key = values[first - 1][0] == '0';
 		row.digest = kluster_digest_fields(finder->locker, values + first, lengths + first,
 										   kluster_columns(result) - first);
-		if (row.key != NULL &&
-			(finder->seen == NULL || kluster_note(finder->seen, row.key, (int) strlen(row.key))))
+		if (row.key == NULL)
+			ereport(ERROR, (errcode(ERRCODE_NOT_NULL_VIOLATION),
+							errmsg("a row of foreign table \"%s\" has a NULL in its key",
+								   get_rel_name(finder->locker->relid)),
+							errhint("Give the option key only to the columns of its primary key in MySQL.")));
+		if (finder->seen == NULL || kluster_note(finder->seen, row.key, (int) strlen(row.key)))
 			rows = lappend(rows, memcpy(palloc(sizeof(row)), &row, sizeof(row)));
 	}
 	return rows;
+}
+
+void
+kluster_end_finder(KlusterFinder *finder)
+{
+	for (; finder->results != NIL; finder->results = list_delete_first(finder->results))
+		kluster_close(linitial(finder->results));
+	hash_destroy(finder->seen);
+	finder->seen = NULL;
 }

@@ -6,6 +6,7 @@
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
 
+#include "base/settings.h"
 #include "read/deparse.h"
 #include "read/locking/follow.h"
 #include "read/locking/stamps.h"
@@ -13,6 +14,7 @@
 #include "remote/connection.h"
 #include "remote/statements/metadata.h"
 #include "remote/transactions/commit_wait.h"
+#include "remote/transactions/snapshot.h"
 #include "table/mirrors.h"
 #include "table/part.h"
 #include "table/table_shape.h"
@@ -89,54 +91,75 @@ find_in(KlusterRowLocker *locker, const Search *search)
 	return moved;
 }
 
+/* All partitions of its table; NIL if it is none. */
 static List *
-other_partitions(Oid relid)
+partitions_beside(Oid relid)
 {
 	const List *ancestors = get_rel_relispartition(relid) ? get_partition_ancestors(relid) : NIL;
-	List *others = NIL;
+	List *partitions = NIL;
 	ListCell *cell;
 
 	foreach(cell, ancestors == NIL ? NIL : find_all_inheritors(llast_oid(ancestors), AccessShareLock, NULL))
-		if (lfirst_oid(cell) != relid && kluster_is_managed(lfirst_oid(cell)) &&
-			kluster_table(lfirst_oid(cell))->has_stamps)
-			others = lappend_oid(others, lfirst_oid(cell));
-	return others;
+		if (kluster_is_managed(lfirst_oid(cell)) && kluster_table(lfirst_oid(cell))->has_stamps)
+			partitions = lappend_oid(partitions, lfirst_oid(cell));
+	return partitions;
 }
 
-/* The OIDs of the other partitions that have such rows. The commit that has moved them may not have reached their shard yet. */
-static List *
-destinations(const KlusterRowLocker *locker, const char *condition)
+static char *
+count_text(const List *partitions, uint32 shard, const char *condition)
 {
-	List *others = other_partitions(locker->relid);
+	StringInfoData sql;
+	const ListCell *cell;
+
+	initStringInfo(&sql);
+	foreach(cell, partitions)
+		if (kluster_reading_shard(kluster_table(lfirst_oid(cell))->shard) == shard)
+		{
+			appendStringInfo(&sql, "%sSELECT %u, COUNT(*) FROM ", sql.len == 0 ? "" : " UNION ALL ",
+							 lfirst_oid(cell));
+			kluster_append_table(&sql, kluster_table(lfirst_oid(cell)));
+			appendStringInfo(&sql, " WHERE %s HAVING COUNT(*) > 0", condition);
+		}
+	return sql.data;
+}
+
+/*
+ * For each partition that has such rows, its OID and their number. The commit that has moved them may not have reached their shard yet, and they
+ * may move again. Snapshots cover both, unless the statement still needs its own.
+ */
+static List *
+destinations(const List *partitions, const char *condition)
+{
+	List *shards = NIL;
 	List *found = NIL;
+	bool has_snapshots;
+	const ListCell *cell;
 
-	while (others != NIL)
+	foreach(cell, partitions)
+		shards =
+			list_append_unique_oid(shards, kluster_reading_shard(kluster_table(lfirst_oid(cell))->shard));
+	has_snapshots = list_length(shards) > 1 && !kluster_has_snapshots_aside() &&
+					kluster_consistent_reads != KLUSTER_CONSISTENT_OFF;
+	if (has_snapshots)
+		kluster_take_statement_snapshots(shards, KLUSTER_READ_BESIDE_WRITES, NULL);
+	foreach(cell, shards)
 	{
-		uint32 shard = kluster_reading_shard(kluster_table(linitial_oid(others))->shard);
-		StringInfoData sql;
-		ListCell *cell;
+		uint32 shard = lfirst_oid(cell);
 
-		initStringInfo(&sql);
-		foreach(cell, others)
-			if (kluster_reading_shard(kluster_table(lfirst_oid(cell))->shard) == shard)
-			{
-				appendStringInfo(&sql, "%sSELECT DISTINCT %u FROM ", sql.len == 0 ? "" : " UNION ALL ",
-								 lfirst_oid(cell));
-				kluster_append_table(&sql, kluster_table(lfirst_oid(cell)));
-				appendStringInfo(&sql, " WHERE %s", condition);
-				others = foreach_delete_current(others, cell);
-			}
-		if (shard != locker->shard)
+		if (!has_snapshots && list_length(shards) > 1)
 			kluster_await_prepared(shard);
-		foreach(cell, kluster_rows(kluster_connection(shard, KLUSTER_READ), sql.data))
-			found = lappend_oid(found, atooid(((char **) lfirst(cell))[0]));
+		found = list_concat(found, kluster_rows(has_snapshots ? kluster_snapshot_aside(shard)
+															  : kluster_connection(shard, KLUSTER_READ),
+												count_text(partitions, shard, condition)));
 	}
+	if (has_snapshots)
+		kluster_end_statement_snapshots();
 	return found;
 }
 
 /* The partitions of a distributed table have the same columns. */
 static void
-lock_in(Oid partition, const KlusterRowLocker *locker, const Search *search)
+lock_in(Oid partition, int count, const KlusterRowLocker *locker, const Search *search)
 {
 	KlusterRowLocker *there = kluster_row_locker(partition, locker->alias, locker->strength);
 	const List *moved;
@@ -148,7 +171,7 @@ lock_in(Oid partition, const KlusterRowLocker *locker, const Search *search)
 		kluster_raise_moved_row();
 	moved = find_in(there, search);
 	/* They have moved on already. */
-	if (moved == NIL)
+	if (list_length(moved) < count)
 		kluster_raise_moved_row();
 	there->policy = locker->policy;
 	there->fields = locker->fields;
@@ -165,18 +188,29 @@ kluster_raise_moved_row(void)
 			 errmsg("tuple to be locked was already moved to another partition due to concurrent update")));
 }
 
+/* The rows that this transaction has moved are just gone for its earlier statements. */
+static Search
+search_for(const KlusterRowLocker *locker, const List *missed)
+{
+	Search search = {missed, lineages_of(locker, missed)};
+
+	search.condition = psprintf("(%s) AND " KLUSTER_ROW_VERSION " <> %u",
+								descends_from(search.lineages, list_length(missed)), kluster_own_version());
+	return search;
+}
+
 List *
 kluster_follow_rows(KlusterRowLocker *locker, const List *missed)
 {
-	Search search = {missed, lineages_of(locker, missed)};
-	List *moved;
+	Search search = search_for(locker, missed);
+	List *moved = find_in(locker, &search);
+	const List *partitions =
+		list_length(moved) < list_length(missed) ? partitions_beside(locker->relid) : NIL;
 	const ListCell *cell;
 
-	/* The rows that this transaction has moved are just gone for its earlier statements. */
-	search.condition = psprintf("(%s) AND " KLUSTER_ROW_VERSION " <> %u",
-								descends_from(search.lineages, list_length(missed)), kluster_own_version());
-	moved = find_in(locker, &search);
-	foreach(cell, list_length(moved) < list_length(missed) ? destinations(locker, search.condition) : NIL)
-		lock_in(lfirst_oid(cell), locker, &search);
+	if (partitions != NIL && moved != NIL)
+		search = search_for(locker, list_difference_ptr(missed, moved));
+	foreach(cell, destinations(partitions, search.condition))
+		lock_in(atooid(((char **) lfirst(cell))[0]), atoi(((char **) lfirst(cell))[1]), locker, &search);
 	return moved;
 }

@@ -126,6 +126,8 @@ flags_of(PlannerInfo *root, const KlusterSelect *select, const KlusterRoute *rou
 
 	if (changes_meanwhile(root))
 		flags |= KLUSTER_LOCKS_IN_TURN;
+	if (kluster_plans_cursor)
+		flags |= KLUSTER_LOCKS_FOR_CURSOR;
 	if (root->parse->sortClause != NIL)
 		flags |= KLUSTER_LOCKS_IN_ORDER;
 	if (list_length(root->parse->rowMarks) > 1)
@@ -163,6 +165,9 @@ kluster_plan_candidates(PlannerInfo *root, const KlusterSelect *select, const Kl
 RowMarkType
 kluster_row_mark_type(RangeTblEntry *entry, LockClauseStrength strength)
 {
+	/* Its scan locks the rows, so a copy stays the newest version. */
+	if (!kluster_has_row_keys(entry->relid))
+		return ROW_MARK_COPY;
 	switch (strength)
 	{
 		case LCS_NONE:

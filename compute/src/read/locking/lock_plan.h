@@ -34,8 +34,9 @@ typedef enum KlusterLockFlag
 	KLUSTER_LOCKS_BY_PRIMARY_KEY = 32, /* ... by this key ... */
 	KLUSTER_LOCKS_BY_KEY_ALONE = 64,   /* ... and no other condition */
 	KLUSTER_LOCKS_AT_ONCE = 128,	   /* that row is needed for sure, so the scan tries to lock it */
+	KLUSTER_LOCKS_FOR_CURSOR = 256,
 	KLUSTER_LOCKS_IN_TURN =
-		256 /* the statement can change rows between the scan and their turn, and then skips them */
+		512 /* the statement can change rows between the scan and their turn, and then skips them */
 } KlusterLockFlag;
 
 /* True while the query of a cursor or of a loop of PL/pgSQL is planned. */

@@ -30,6 +30,7 @@ typedef struct KlusterRowLocker
 	LockClauseStrength strength;
 	LockWaitPolicy policy;
 	bool is_for_change;
+	bool is_for_cursor; /* so its rows may have been found long ago */
 	bool is_ordered;	/* rows must be locked in the given order, and not in that of their keys */
 	const char *fields; /* a select list with the alias, which is read again under the lock; NULL: none */
 	const Bitmapset *ignored; /* the positions of those whose changes do not count */
@@ -105,5 +106,8 @@ extern KlusterFinder *kluster_find_rows(KlusterRowLocker *locker, const KlusterR
 
 /* The next KlusterFoundRows, in the current memory context; NIL at the end. */
 extern List *kluster_next_found(KlusterFinder *finder);
+
+/* Only needed before the end, or to release its memory early. */
+extern void kluster_end_finder(KlusterFinder *finder);
 
 #endif

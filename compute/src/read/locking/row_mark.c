@@ -4,6 +4,7 @@
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
+#include "utils/lsyscache.h"
 
 #include "read/joins/effects.h"
 #include "read/locking/lock_ahead.h"
@@ -12,7 +13,6 @@
 #include "read/scan.h"
 #include "table/table_shape.h"
 
-/* NULL if the scan itself locks the rows. */
 static KlusterCandidates *
 candidates_of(EState *estate, const ExecRowMark *mark)
 {
@@ -23,13 +23,12 @@ void
 kluster_lock_row(EState *estate, ExecRowMark *mark, Datum ctid, TupleTableSlot *slot, bool *updated)
 {
 	KlusterCandidates *candidates = candidates_of(estate, mark);
-	const KlusterFoundRow *row =
-		candidates == NULL ? NULL : kluster_locked_candidate(candidates, (ItemPointer) DatumGetPointer(ctid));
+	const KlusterFoundRow *row = kluster_locked_candidate(candidates, (ItemPointer) DatumGetPointer(ctid));
 
-	*updated = row != NULL && row->has_changed;
-	if (row != NULL && (row->outcome == KLUSTER_MISSED || kluster_is_own_change(candidates, row)))
+	*updated = row->has_changed;
+	if (row->outcome == KLUSTER_MISSED || kluster_is_own_change(candidates, row))
 		ExecClearTuple(slot);
-	else if (row == NULL || row->values == NULL)
+	else if (row->values == NULL)
 		ExecStoreAllNullTuple(slot);
 	else
 		kluster_store_locked(candidates, row, (ItemPointer) DatumGetPointer(ctid), slot);
@@ -47,9 +46,8 @@ want_marked(KlusterRowQueue *queue, TupleTableSlot *row, void *argument)
 		const ExecAuxRowMark *junk = lfirst(cell);
 		const ExecRowMark *mark = junk->rowmark;
 
-		if ((mark->rti == mark->prti ||
-			 DatumGetObjectId(ExecGetJunkAttribute(row, junk->toidAttNo, &is_null)) == mark->relid) &&
-			candidates_of(node->ps.state, mark) != NULL)
+		if (mark->rti == mark->prti ||
+			DatumGetObjectId(ExecGetJunkAttribute(row, junk->toidAttNo, &is_null)) == mark->relid)
 			(void) kluster_queue_candidate(queue, candidates_of(node->ps.state, mark),
 										   (ItemPointer) DatumGetPointer(
 											   ExecGetJunkAttribute(row, junk->ctidAttNo, &is_null)));
@@ -104,6 +102,10 @@ reads_all_of(const Walk *above, const PlanState *child)
 
 	if (parent == NULL)
 		return above->needs_all;
+	/* A trigger could change a row before its turn. */
+	if (IsA(parent, ModifyTableState) &&
+		((ModifyTableState *) parent)->rootResultRelInfo->ri_TrigDesc != NULL)
+		return false;
 	if (child == outerPlanState(parent))
 		return kluster_reads_all_first(parent) ||
 			   (above->needs_all &&
@@ -142,7 +144,10 @@ kluster_lock_marks_ahead(QueryDesc *query, bool needs_all)
 	{
 		const KlusterCandidates *candidates = ((KlusterScan *) lfirst(cell))->candidates;
 
-		if (candidates != NULL && (candidates->flags & KLUSTER_LOCKS_IN_TURN) != 0)
+		/* The partitions in a join would be locked one after the other. */
+		if (candidates != NULL && ((candidates->flags & KLUSTER_LOCKS_IN_TURN) != 0 ||
+								   (candidates->locker->is_ordered && candidates->locker->keeps_values &&
+									get_rel_relispartition(candidates->locker->relid))))
 			return;
 	}
 	(void) walk(query->planstate, &(Walk){NULL, needs_all, &seen});

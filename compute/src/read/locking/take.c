@@ -268,6 +268,20 @@ with_outcome(const List *rows, KlusterLockOutcome outcome, int most)
 	return chosen;
 }
 
+/* Of rows that SKIP LOCKED has missed. One that has moved was locked a moment ago, so only a cursor asks. */
+static List *
+vanished_rows(const KlusterRowLocker *locker, const List *missed)
+{
+	List *vanished = NIL;
+	const ListCell *cell;
+
+	foreach(cell, locker->is_for_cursor ? missed : NIL)
+		if (count_rows(locker, kluster_connection(locker->shard, KLUSTER_READ), list_make1(lfirst(cell))) ==
+			0)
+			vanished = lappend(vanished, lfirst(cell));
+	return vanished;
+}
+
 static void
 lock_and_follow(KlusterRowLocker *locker, const List *rows)
 {
@@ -283,10 +297,12 @@ lock_and_follow(KlusterRowLocker *locker, const List *rows)
 		rows = with_outcome(rows, KLUSTER_MISSED, KLUSTER_LOCKED_ROWS);
 		if (rows != NIL && kluster_uses_snapshots())
 			refuse_lost_rows(locker, rows);
-		if (rows == NIL || IsolationUsesXactSnapshot() || locker->policy == LockWaitSkip ||
-			!locker->table->has_stamps)
+		if (IsolationUsesXactSnapshot() || !locker->table->has_stamps)
 			return;
-		rows = kluster_follow_rows(locker, rows);
+		if (locker->policy == LockWaitSkip)
+			rows = vanished_rows(locker, rows);
+		if (rows != NIL)
+			rows = kluster_follow_rows(locker, rows);
 	}
 }
 

@@ -23,11 +23,12 @@
 /* In ms; pause before a refused statement is sent again. A new topology ends the pause. */
 #define RETRY_MILLISECONDS 200
 
-/* Can the statement succeed later or on another server? */
+/* Can the statement succeed later or on another server? In InnoDB, two inserts that wait for the same key can be a deadlock. */
 static bool
 is_passing(unsigned int code)
 {
-	return (code == ER_OPTION_PREVENTS_STATEMENT && !kluster_is_closed()) || code == ER_XAER_DUPID ||
+	return (code == ER_OPTION_PREVENTS_STATEMENT && !kluster_is_closed()) ||
+		   (code == ER_LOCK_DEADLOCK && !IsolationUsesXactSnapshot()) || code == ER_XAER_DUPID ||
 		   kluster_is_connection_failure(code);
 }
 
@@ -74,7 +75,7 @@ prepare_repetition(KlusterConnection *connection, bool first, TimestampTz *since
 	connection->depth = 0;
 	if (kluster_is_connection_failure(code))
 		kluster_drop(connection);
-	else
+	else if (code != ER_LOCK_DEADLOCK)
 		kluster_await_topology(version, RETRY_MILLISECONDS);
 	kluster_make_ready(connection);
 	return true;

@@ -453,21 +453,25 @@ kluster_take_snapshots(List *needed, List *optional)
 	return take(KLUSTER_DATA, needed, optional);
 }
 
+static void
+do_nothing(void)
+{
+}
+
 void
-kluster_take_statement_snapshots(List *shards, bool must_outlast_writes, void (*before_end)(void))
+kluster_take_statement_snapshots(List *shards, KlusterSnapshotUse use, void (*before_end)(void))
 {
 	ListCell *cell;
 
 	kluster_end_statement_snapshots();
-	are_aside = must_outlast_writes;
+	are_aside = use == KLUSTER_READ_BESIDE_WRITES;
 	foreach(cell, shards)
 		are_aside |= kluster_cached_connection(KLUSTER_DATA, lfirst_oid(cell))->active;
 	/* Set first: snapshots that an error leaves must not serve the next statement. */
-	statement_ends = before_end;
+	statement_ends = before_end != NULL ? before_end : do_nothing;
 	/* A single one begins with the first message. */
-	if (list_length(shards) == 1)
-		kluster_activate_with_snapshot(
-			kluster_cached_connection(are_aside ? KLUSTER_SNAPSHOT : KLUSTER_DATA, linitial_oid(shards)));
+	if (list_length(shards) == 1 && !are_aside && use == KLUSTER_READ_AT_ONCE)
+		kluster_activate_with_snapshot(kluster_cached_connection(KLUSTER_DATA, linitial_oid(shards)));
 	else
 		(void) take(are_aside ? KLUSTER_SNAPSHOT : KLUSTER_DATA, shards, NIL);
 }
@@ -483,8 +487,7 @@ kluster_snapshot_aside(uint32 shard)
 {
 	KlusterConnection *connection = kluster_cached_connection(KLUSTER_SNAPSHOT, shard);
 
-	return kluster_has_snapshots_aside() && connection->has_snapshot ? kluster_reach(KLUSTER_SNAPSHOT, shard)
-																	 : NULL;
+	return connection->has_snapshot ? kluster_reach(KLUSTER_SNAPSHOT, shard) : NULL;
 }
 
 void

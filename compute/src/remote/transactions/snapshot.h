@@ -21,14 +21,20 @@ extern void kluster_end_snapshots(void);
 /* The same, but first stores the rows locally that scans still expect. */
 extern void kluster_give_up_snapshots(void);
 
+typedef enum KlusterSnapshotUse
+{
+	KLUSTER_READ_AT_ONCE,
+	KLUSTER_READ_LATER,		   /* by a cursor */
+	KLUSTER_READ_BESIDE_WRITES /* or locks of the same statement */
+} KlusterSnapshotUse;
+
 /*
- * Takes snapshots on the shards for one statement in READ COMMITTED. `before_end` is called before they end.
+ * Takes snapshots on the shards for one statement in READ COMMITTED. `before_end`, which may be NULL, is called before they end.
  *
  * A branch that writes or locks rows has a new snapshot for each of its statements. So beside one, they are taken aside, on connections of their own, which do
  * not show the changes of this transaction. Otherwise they end with the next request for a connection.
  */
-extern void
-kluster_take_statement_snapshots(List *shards, bool must_outlast_writes, void (*before_end)(void));
+extern void kluster_take_statement_snapshots(List *shards, KlusterSnapshotUse use, void (*before_end)(void));
 
 extern bool kluster_has_snapshots_aside(void);
 

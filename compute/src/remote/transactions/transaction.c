@@ -48,6 +48,11 @@ connection_for(uint32 shard, KlusterAccess access)
 		kluster_activate(connection);
 	if (access != KLUSTER_READ)
 	{
+		/* The snapshot of a statement would stay until the end of the transaction. */
+		if (connection->has_snapshot && !IsolationUsesXactSnapshot())
+			ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+							errmsg("a function cannot change or lock rows while its query is read ahead"),
+							errhint("Declare the function VOLATILE.")));
 		kluster_keep_to_primaries();
 		connection->written = connection->holds_locks = true;
 		connection->in_new_tables = connection->wants_shard_keys = false;
