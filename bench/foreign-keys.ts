@@ -7,7 +7,7 @@ import { medians } from './support/statistics.ts';
 import { report, type Figures } from './support/targets.ts';
 import { withWorkspace } from './support/workspace.ts';
 
-/** What a foreign key costs when the compute node enforces it, compared with one that the shard enforces. */
+/** What a foreign key costs between shards, compared with one within a shard. */
 const network = '127.0.66';
 const addresses = { manager: `${network}.1`, machines: [`${network}.11`] };
 const defaultRounds = 5;

@@ -86,7 +86,7 @@ test('checks go with their writes, and in batches', async () => {
   await sql.query('DELETE FROM topic WHERE id = 300');
   const counted: Record<string, number> = {};
   const total = async (): Promise<number> =>
-    (await statementsWith(sql, ''))
+    (await statementsWith(pair.compute, ''))
       .filter(({ query }) => !query.startsWith('SELECT'))
       .reduce((sum, row) => sum + row.round_trips, 0);
   for (const text of Object.keys(expected)) {

@@ -115,7 +115,7 @@ test.for(timings)('inserts before changes of the referenced row cause no deadloc
   const insert = 'INSERT INTO comment (post) VALUES (1)';
   const ways = [
     [insert],
-    ['SAVEPOINT a', insert, 'SAVEPOINT b', 'SELECT * FROM post FOR UPDATE'],
+    ['SAVEPOINT a', insert, 'SAVEPOINT b', 'SELECT * FROM post FOR NO KEY UPDATE'],
     [insert, 'SELECT * FROM post', 'SAVEPOINT c'],
   ];
   await Promise.all(

@@ -1,5 +1,5 @@
 /*
- * ddl_foreign_key_place.c: decides whether a shard or the compute nodes enforce a foreign key.
+ * ddl_foreign_key_place.c: decides whether a shard gets a foreign key.
  */
 #include "postgres.h"
 
