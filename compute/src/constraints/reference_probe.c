@@ -198,7 +198,7 @@ append_question(StringInfo sql, const Question *question)
 	}
 	else
 	{
-		appendStringInfo(sql, "(SELECT SUM(%s)", end->lock);
+		appendStringInfo(sql, "(SELECT %s(%s)", list_length(question->values) > 1 ? "SUM" : "", end->lock);
 		append_rows(sql, question, end);
 		appendStringInfo(sql, ") <=> %d", list_length(question->values));
 		if (!end->has_key_lock && kluster_uses_snapshots())

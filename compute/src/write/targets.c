@@ -132,13 +132,16 @@ check_nothing_cut(KlusterConnection *connection, const KlusterChange *change)
 	kluster_close(notes);
 }
 
-/* Could a literal of this statement end with white space? */
+/* Does a literal of this statement end with white space? */
 static bool
 may_be_cut(const char *sql)
 {
-	for (const char *quote = strchr(sql, '\''); quote != NULL; quote = strchr(quote + 1, '\''))
-		if (quote > sql && (scanner_isspace(quote[-1]) || quote[-1] == '\v'))
+	for (const char *at = strpbrk(sql, "'`"); at != NULL; at = strpbrk(at, "'`"))
+	{
+		at = kluster_skip_quoted(at);
+		if (scanner_isspace(at[-2]) || at[-2] == '\v')
 			return true;
+	}
 	return false;
 }
 

@@ -75,7 +75,7 @@ test('checks go with their writes, and in batches', async () => {
     'UPDATE tool SET maker = 202 WHERE id = 1': 2,
     "INSERT INTO reply SELECT 'a', generate_series(1, 50)": 1,
     "DELETE FROM topic WHERE org = 'a' AND id = 299": 2,
-    "DELETE FROM topic WHERE org = 'a' AND id <= 50": 8,
+    "DELETE FROM topic WHERE org = 'a' AND id <= 50": 9,
     'SET CONSTRAINTS ALL DEFERRED': 0,
     'INSERT INTO tool (id, maker) VALUES (203, 203)': 1,
     'INSERT INTO tool (maker, id) VALUES (204, 204)': 1,
