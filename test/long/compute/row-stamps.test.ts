@@ -193,29 +193,32 @@ test('stamps that only the shard has are taken as they are', async () => {
   expect([await stampsOf(), await valuesOf()]).toEqual(['id', stamped]);
 });
 
-test('stamps count only after earlier transactions, and neither the wait nor a kill disturbs writers', async () => {
+test('the upgrade waits for earlier transactions, and neither its waits nor a kill disturb others', async () => {
   await createEarlier('SELECT');
   const [holder, writer, killed] = [await other.session(), await other.session(), await pair.node.session()];
-  const parts =
-    "SELECT COUNT(*) FROM information_schema.COLUMNS WHERE TABLE_NAME = 't' AND COLUMN_NAME = 'kluster_birth'";
-  const untilBuilt = () => expect.poll(() => atShard(`${parts} AND COLUMN_KEY <> ''`), patiently).toBe('1');
+  const running = `FROM pg_stat_activity WHERE query = '${upgrade}' AND state = 'active'`;
+  const index =
+    "SELECT COUNT(*) FROM information_schema.STATISTICS WHERE TABLE_NAME = 't' AND COLUMN_NAME = 'kluster_birth'";
+  await run('CREATE TABLE beside (id int)');
+  await holder.query('BEGIN ISOLATION LEVEL REPEATABLE READ; LOCK t IN ACCESS SHARE MODE; TABLE beside');
+  const upgraded = killed.query(upgrade);
+  for (let id = 0; id < 10; id += 1)
+    await writer.query(`INSERT INTO t VALUES (${String(id)}); SELECT pg_sleep(0.1)`);
+  expect((await holder.query('TABLE t')).rowCount).toBe(4);
+  await holder.query('COMMIT');
+  await upgraded;
+
+  await run('DROP TABLE beside; CREATE INDEX kluster_key_lock ON t (n); DROP INDEX kluster_key_lock');
   await holder.query('BEGIN; LOCK t IN ROW SHARE MODE');
   killed.on('error', () => null);
   const ended = expect(killed.query(upgrade)).rejects.toMatchObject({ code: '57P01' });
-  await untilBuilt();
+  await expect.poll(() => atShard(index), patiently).toBe('1');
   await writer.query("INSERT INTO t VALUES ('a')");
-  await run(
-    `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query = '${upgrade}' AND state = 'active'`,
-  );
+  await run(`SELECT pg_terminate_backend(pid) ${running}`);
   await ended;
-  await expect.poll(() => atShard(parts), patiently).toBe('0');
-  const upgraded = run(upgrade);
-  await untilBuilt();
-  await writer.query("INSERT INTO t VALUES ('b')");
-  expect((await writer.query("SELECT FROM pg_foreign_table WHERE ftoptions::text ~ 'stamps'")).rowCount).toBe(
-    0,
-  );
+  await expect.poll(() => atShard(index), patiently).toBe('0');
+  expect(await stampsOf()).toBe('plain');
   await holder.query('COMMIT');
-  await upgraded;
+  await run(upgrade);
   expect(await stampsOf()).toBe('id 766');
 });

@@ -15,13 +15,16 @@
 #include "base/quote.h"
 #include "definitions/indexes/stamp_upgrade.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/rewrite/rewrite_attempt.h"
 #include "definitions/rewrite/rewrite_online.h"
+#include "definitions/tables/ddl_autocommit.h"
+#include "definitions/tables/ddl_moving.h"
 #include "definitions/tables/ddl_shards.h"
 #include "definitions/tables/ddl_stamps.h"
 #include "definitions/tables/ddl_track.h"
 #include "remote/connection.h"
+#include "remote/statements/script.h"
 #include "table/keys/key_lock.h"
-#include "table/mirrors.h"
 #include "table/shape_text.h"
 #include "types/stand_in.h"
 
@@ -63,12 +66,11 @@ tell_long_keys_apart(const KlusterTableShape *shape, const KlusterColumnShape *c
 	}
 }
 
-/* A shard has more than the catalogs if a standby has applied the log with an earlier extension. */
+/* A shard has more than the catalogs after an earlier attempt, or if a standby has applied the log with an earlier extension. */
 static KlusterStamps
-stamps_at_shard(const KlusterTableShape *place)
+stamps_at_shard(const KlusterTableShape *place, uint32 shard)
 {
-	KlusterConnection *connection =
-		kluster_ddl_connection(place->mirrored ? kluster_first_mirror() : place->shard);
+	KlusterConnection *connection = kluster_ddl_connection(shard);
 	const char *query =
 		psprintf("SHOW COLUMNS FROM %s WHERE Field = '" KLUSTER_BIRTH "' AND Extra = 'INVISIBLE'",
 				 kluster_table_text(place->database, place->table));
@@ -79,24 +81,69 @@ stamps_at_shard(const KlusterTableShape *place)
 																			  : KLUSTER_PLAIN_STAMPS;
 }
 
+#define ADD_COLUMNS "ALTER TABLE %s ADD COLUMN " KLUSTER_BIRTH_TEXT ", ADD COLUMN " KLUSTER_ROW_VERSION_TEXT
+
+/* They are not undone, because this would disturb readers, and they do no harm. */
+static void
+add_columns(const KlusterTableShape *place, const char *method)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_shards_of(place))
+		if (stamps_at_shard(place, (uint32) lfirst_int(cell)) == KLUSTER_NO_STAMPS)
+			kluster_run_script((uint32) lfirst_int(cell),
+							   psprintf(ADD_COLUMNS "%s", kluster_table_text(place->database, place->table),
+										method),
+							   0);
+}
+
+/* After a new column InnoDB refuses all older snapshots, also those of running queries. The error releases the lock. */
+static void
+attempt_under_lock(void *argument)
+{
+	const KlusterTableShape *place = argument;
+
+	kluster_lock_without_queue(place->relid, AccessExclusiveLock);
+	add_columns(place, ", ALGORITHM = INSTANT");
+	elog(ERROR, "end of the lock");
+}
+
+static void
+ensure_columns(KlusterTableShape *shape)
+{
+	ErrorData *error;
+	ListCell *cell;
+
+	kluster_refuse_if_moving(shape, shape);
+	foreach(cell, kluster_shards_of(shape))
+		kluster_free_for_ddl((uint32) lfirst_int(cell), shape, shape);
+	error = kluster_try(attempt_under_lock, shape);
+	if (error->sqlerrcode == ERRCODE_QUERY_CANCELED || error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE ||
+		ERRCODE_TO_CATEGORY(error->sqlerrcode) == ERRCODE_TRANSACTION_ROLLBACK)
+		ReThrowError(error);
+	/* If MySQL has to rebuild the table, writers must not wait for that. */
+	add_columns(shape, "");
+}
+
 /* Returns the shape that the shards have afterwards. */
 static KlusterTableShape *
 add_at_shards(Oid relid)
 {
-	KlusterTableShape *before = kluster_read_shape(relid);
 	KlusterTableShape *after = kluster_read_shape(relid);
+	KlusterTableShape *before = kluster_read_shape(relid);
 	KlusterStamps possible = kluster_possible_stamps(before);
-	KlusterTableShape plain = *before;
 
-	after->stamps = before->stamps = stamps_at_shard(before);
 	if (possible <= before->stamps)
 		return after;
-	plain.stamps = KLUSTER_PLAIN_STAMPS;
 	after->stamps = possible;
-	kluster_alter_at_shards(before, &plain);
-	for (int i = 0; before->stamps == KLUSTER_NO_STAMPS && i < after->column_count; i++)
-		tell_long_keys_apart(after, &after->columns[i]);
-	kluster_alter_at_shards(&plain, after);
+	if (before->stamps == KLUSTER_NO_STAMPS)
+	{
+		ensure_columns(before);
+		for (int i = 0; i < after->column_count; i++)
+			tell_long_keys_apart(after, &after->columns[i]);
+	}
+	before->stamps = stamps_at_shard(before, (uint32) linitial_int(kluster_shards_of(before)));
+	kluster_alter_at_shards(before, after);
 	return after;
 }
 

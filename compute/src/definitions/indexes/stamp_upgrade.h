@@ -1,8 +1,8 @@
 /*
  * stamp_upgrade.h: REINDEX (STAMPS) TABLE, which gives a table of an earlier version its stamps (table/row_stamps.h).
  *
- * The shard adds the columns and builds the index while others write, because these need not know about them. Then the table is locked
- * for a moment. So all transactions that have locked rows without the index have ended before the first one relies on it.
+ * The shard adds the columns under a short lock, and builds the index while others write, who need not know about it. Then the table is
+ * locked again. So all transactions that have locked rows without the index have ended before the first one relies on it.
  */
 #ifndef KLUSTER_STAMP_UPGRADE_H
 #define KLUSTER_STAMP_UPGRADE_H
