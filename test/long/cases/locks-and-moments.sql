@@ -140,3 +140,12 @@ rollback
 select * from t for key share
 B: delete from t where k = 'a'
 alter table t add x int
+
+-- case: sharer-of-a-text-key-updates-the-row
+create table t (k text primary key, n int); create table c (k text references t on delete cascade); insert into t values ('a', 0), ('b', 0), ('c', 0)
+begin; insert into c values ('a'), ('b')
+B: update t set n = 1 -- at once
+B: begin; update t set n = 2 where k = 'c'; delete from t where k = 'a'; commit
+update t set n = 3 where k = 'a' -- at once
+commit
+B: select * from t full join c using (k)

@@ -155,10 +155,14 @@ kluster_key_lock_text(const KlusterTableShape *shape)
 		appendStringInfoString(&out, ", `" KLUSTER_ROW_ID "`");
 	for (int i = 0; i < parts.count; i++)
 	{
-		appendStringInfo(&out, ", %s",
-						 kluster_identifier(kluster_shape_column(shape, parts.columns[i])->name));
+		const KlusterColumnShape *column = kluster_shape_column(shape, parts.columns[i]);
+
+		appendStringInfo(&out, ", %s", kluster_identifier(column->name));
 		if (parts.columns[i] == parts.cut)
 			appendStringInfo(&out, "(%d)", parts.prefix);
+		/* A rollback can leave the column longer on the shard. Otherwise MySQL ignores this length. */
+		else if (strncmp(column->type, "varchar", strlen("varchar")) == 0)
+			appendStringInfo(&out, "(%d)", kluster_type_bytes(column->type) / KLUSTER_CHARACTER_BYTES);
 	}
 	appendStringInfoString(&out, ") INVISIBLE");
 	return out.data;
