@@ -17,8 +17,9 @@ action_for(const KlusterReference *reference, const KlusterKeyChange *change)
 }
 
 static void
-append_assignments(StringInfo out, const KlusterForeignKeyEntry *key, char action, bool deletes)
+append_assignments(StringInfo out, const KlusterReference *reference, char action, bool deletes)
 {
+	const KlusterForeignKeyEntry *key = reference->key;
 	bool has_list = deletes && key->set_count > 0;
 
 	for (int i = 0; i < (has_list ? key->set_count : key->count); i++)
@@ -27,7 +28,10 @@ append_assignments(StringInfo out, const KlusterForeignKeyEntry *key, char actio
 
 		appendStringInfo(out, "%s%s = ", i == 0 ? " SET " : ", ",
 						 quote_identifier(get_attname(key->relid, column, false)));
-		if (action == FKCONSTR_ACTION_CASCADE)
+		if (action == FKCONSTR_ACTION_CASCADE && i == reference->array_at)
+			appendStringInfo(out, "$%d[pg_catalog.array_position($%d, %s)]", key->count + i + 1, i + 1,
+							 quote_identifier(get_attname(key->relid, column, false)));
+		else if (action == FKCONSTR_ACTION_CASCADE)
 			appendStringInfo(out, "$%d", key->count + i + 1);
 		else
 			appendStringInfoString(out, action == FKCONSTR_ACTION_SETNULL ? "NULL" : "DEFAULT");
@@ -46,7 +50,7 @@ text_of(const KlusterReference *reference, char action, bool deletes)
 	else
 	{
 		appendStringInfo(&sql, "UPDATE %s", table);
-		append_assignments(&sql, reference->key, action, deletes);
+		append_assignments(&sql, reference, action, deletes);
 	}
 	kluster_append_referencing(&sql, reference, NULL);
 	return sql.data;

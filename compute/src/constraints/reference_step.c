@@ -43,6 +43,7 @@ kluster_store_change(KlusterKeyLog *log, const KlusterKeyChange *change)
 	}
 	tuplestore_putvalues(log->changes, log->slot->tts_tupleDescriptor, values, nulls);
 	log->count++;
+	log->has_deletes |= change->deletes;
 	log->has_updates = log->has_updates || !change->deletes;
 	MemoryContextSwitchTo(caller);
 }
@@ -122,6 +123,12 @@ read_referencing_table(KlusterKeyLog *log)
 	log->knows_table = true;
 }
 
+static char
+action_of(const KlusterKeyLog *log)
+{
+	return log->has_updates ? log->reference->key->on_update : log->reference->key->on_delete;
+}
+
 static bool
 only_checks(char action)
 {
@@ -145,14 +152,14 @@ await_changes(KlusterKeyLog *log, uint64 end)
 
 /* Reads the changes from number `at` on into `lost`, unless nothing refers to them. Returns where it has stopped. */
 static uint64
-collect_values(KlusterKeyLog *log, uint64 at, uint64 end)
+collect_values(KlusterKeyLog *log, uint64 at, uint64 end, bool with_replacements)
 {
 	for (end = Min(end, at + KLUSTER_MOST_VALUES); at < end; at++)
 	{
 		KlusterKeyChange change = kluster_next_change(log);
 
 		if (!kluster_is_known_value(log->reference, &change.key))
-			kluster_add_lost_value(log->lost, &change.key);
+			kluster_add_lost_value(log->lost, &change, with_replacements);
 	}
 	await_changes(log, end);
 	return end;
@@ -173,7 +180,7 @@ search_ahead(KlusterKeyLog *log)
 	log->cleared = log->searched = log->taken;
 	while (!has_found && log->searched < log->count)
 	{
-		log->searched = collect_values(log, log->searched, log->count);
+		log->searched = collect_values(log, log->searched, log->count, false);
 		while (!has_found && log->lost->rows != NIL)
 		{
 			KlusterKeyChange some = kluster_take_lost_values(log->lost);
@@ -194,14 +201,17 @@ may_overtake(const KlusterKeyLog *log, KlusterKeyLog *other)
 	const KlusterForeignKeyEntry *key = log->reference->key;
 	const KlusterForeignKeyEntry *second = other->reference->key;
 
-	if (other->has_updates || second->on_delete == FKCONSTR_ACTION_SETDEFAULT)
+	if (!other->reference->at_referenced || (other->has_updates && other->has_deletes) ||
+		action_of(other) == FKCONSTR_ACTION_SETDEFAULT)
 		return false;
 	read_referencing_table(other);
-	if (other->is_noticed && !only_checks(second->on_delete))
+	if (other->is_noticed && !only_checks(action_of(other)))
 		return false;
 	if (key->relid != second->relid || key->constraint == second->constraint ||
-		is_deferred(second, second->on_delete))
+		is_deferred(second, action_of(other)))
 		return true;
+	if (log->has_updates || other->has_updates)
+		return false;
 	if (only_checks(second->on_delete))
 		search_ahead(other);
 	if (other->cleared >= other->due)
@@ -221,7 +231,7 @@ may_act_together(KlusterKeyLog *log)
 {
 	ListCell *cell;
 
-	if (log->keeps_order || log->due - log->taken < 2 || only_checks(log->reference->key->on_delete) ||
+	if (log->keeps_order || log->due - log->taken < 2 || only_checks(action_of(log)) ||
 		lost_values_of(log) == NULL)
 		return false;
 	read_referencing_table(log);
@@ -235,10 +245,34 @@ may_act_together(KlusterKeyLog *log)
 	return !log->keeps_order;
 }
 
-static void
-act_together(KlusterKeyLog *log)
+/* Where the next updates end that can go together. The order matters once a row gets a value that another one has had. */
+static uint64
+end_of_independent(KlusterKeyLog *log)
 {
-	log->taken = collect_values(log, log->taken, log->due);
+	HTAB *seen = kluster_make_digests();
+	uint64 end = log->taken;
+
+	kluster_look_ahead(log, true);
+	for (; end < Min(log->due, log->taken + KLUSTER_MOST_VALUES); end++)
+	{
+		KlusterKeyChange change = kluster_next_change(log);
+		KlusterRowDigest before = kluster_value_digest(log->reference, &change.key);
+		KlusterRowDigest after = kluster_value_digest(log->reference, &change.replacement);
+
+		if (!kluster_can_violate(log->reference, &change.replacement) ||
+			!kluster_note(seen, (const char *) &before, sizeof(before)) ||
+			!kluster_note(seen, (const char *) &after, sizeof(after)))
+			break;
+	}
+	kluster_look_ahead(log, false);
+	hash_destroy(seen);
+	return end;
+}
+
+static void
+act_together(KlusterKeyLog *log, uint64 end)
+{
+	log->taken = collect_values(log, log->taken, end, log->has_updates);
 	log->statement->acting = &log->lost->together;
 	while (log->lost->rows != NIL)
 	{
@@ -298,7 +332,8 @@ void
 kluster_pass_change(KlusterKeyLog *log)
 {
 	const KlusterForeignKeyEntry *key = log->reference->key;
-	char action = log->has_updates ? key->on_update : key->on_delete;
+	char action = action_of(log);
+	uint64 end;
 
 	if (log->passed++ < log->taken)
 		return;
@@ -310,8 +345,9 @@ kluster_pass_change(KlusterKeyLog *log)
 	}
 	if (log->count - log->taken >= 2 && only_checks(action) && !is_deferred(key, action))
 		search_ahead(log);
-	if (may_act_together(log))
-		act_together(log);
+	end = !may_act_together(log) ? 0 : log->has_updates ? end_of_independent(log) : log->due;
+	if (end > log->taken + 1)
+		act_together(log, end);
 	else
 		act_alone(log);
 	log->statement->acting = NULL;

@@ -25,6 +25,7 @@ typedef struct KlusterKeyLog
 	Tuplestorestate *changes; /* NULL: none */
 	TupleTableSlot *slot;
 	bool has_updates;
+	bool has_deletes;
 	bool is_off;	 /* nothing is stored, because the key is disabled */
 	bool has_ridden; /* reference_ahead.h */
 

@@ -42,23 +42,30 @@ kluster_begin_lost_values(const KlusterReference *reference)
 }
 
 void
-kluster_add_lost_value(KlusterLostValues *lost, const KlusterKeyRow *row)
+kluster_add_lost_value(KlusterLostValues *lost, const KlusterKeyChange *change, bool with_replacement)
 {
 	const KlusterReference *reference = lost->reference;
 	MemoryContext caller = MemoryContextSwitchTo(lost->context);
-	Datum *values = palloc(sizeof(Datum) * reference->key->count);
+	int count = reference->key->count;
+	Datum *values = palloc(sizeof(Datum) * 2 * count);
 
-	for (int i = 0; i < reference->key->count; i++)
-		values[i] = datumCopy(row->values[i], reference->by_value[i], reference->lengths[i]);
+	lost->width = with_replacement ? 2 * count : count;
+	for (int i = 0; i < lost->width; i++)
+		values[i] = datumCopy((i < count ? &change->key : &change->replacement)->values[i % count],
+							  reference->by_value[i % count], reference->lengths[i % count]);
 	lost->rows = lappend(lost->rows, values);
 	MemoryContextSwitchTo(caller);
 }
 
 static bool
-differ_only_in(const KlusterReference *reference, int position, const Datum *one, const Datum *other)
+differ_only_in(const KlusterLostValues *lost, int position, const Datum *one, const Datum *other)
 {
-	for (int i = 0; i < reference->key->count; i++)
-		if (i != position && !datum_image_eq(one[i], other[i], reference->by_value[i], reference->lengths[i]))
+	const KlusterReference *reference = lost->reference;
+	int count = reference->key->count;
+
+	for (int i = 0; i < lost->width; i++)
+		if (i % count != position &&
+			!datum_image_eq(one[i], other[i], reference->by_value[i % count], reference->lengths[i % count]))
 			return false;
 	return true;
 }
@@ -76,37 +83,54 @@ choose_array(KlusterLostValues *lost)
 		int count = 0;
 
 		foreach(cell, lost->rows)
-			count += differ_only_in(lost->reference, position, linitial(lost->rows), lfirst(cell));
+			count += differ_only_in(lost, position, linitial(lost->rows), lfirst(cell));
 		if (count >= most)
 			chosen = position;
 		most = Max(most, count);
 	}
 	lost->together.array_at = chosen;
-	lost->together.types[chosen] = get_array_type(getBaseType(lost->reference->types[chosen]));
+	lost->together.types[chosen] = lost->together.types[lost->reference->key->count + chosen] =
+		get_array_type(getBaseType(lost->reference->types[chosen]));
+}
+
+/* `first`: 0 for the values, or the number of columns for their replacements. */
+static KlusterKeyRow
+with_array(const KlusterLostValues *lost, const List *rows, int first)
+{
+	int position = lost->together.array_at;
+	Oid type = getBaseType(lost->reference->types[position]);
+	ArrayBuildState *array = initArrayResult(type, lost->context, false);
+	KlusterKeyRow row = {{0}};
+	const ListCell *cell;
+
+	memcpy(row.values, (Datum *) linitial(rows) + first, sizeof(Datum) * lost->reference->key->count);
+	foreach(cell, rows)
+		(void) accumArrayResult(array, ((Datum *) lfirst(cell))[first + position], false, type,
+								lost->context);
+	row.values[position] = makeArrayResult(array, lost->context);
+	return row;
 }
 
 KlusterKeyChange
 kluster_take_lost_values(KlusterLostValues *lost)
 {
 	MemoryContext caller = MemoryContextSwitchTo(lost->context);
-	KlusterKeyChange change = {.deletes = true};
-	ArrayBuildState *array;
-	int position;
+	KlusterKeyChange change = {.deletes = lost->width == lost->reference->key->count};
+	const Datum *first = linitial(lost->rows);
+	List *taken = NIL;
 	ListCell *cell;
 
 	if (lost->together.array_at < 0)
 		choose_array(lost);
-	position = lost->together.array_at;
-	array = initArrayResult(getBaseType(lost->reference->types[position]), lost->context, false);
-	memcpy(change.key.values, linitial(lost->rows), sizeof(Datum) * lost->reference->key->count);
 	foreach(cell, lost->rows)
-		if (differ_only_in(lost->reference, position, change.key.values, lfirst(cell)))
+		if (differ_only_in(lost, lost->together.array_at, first, lfirst(cell)))
 		{
-			(void) accumArrayResult(array, ((Datum *) lfirst(cell))[position], false, array->element_type,
-									lost->context);
+			taken = lappend(taken, lfirst(cell));
 			lost->rows = foreach_delete_current(lost->rows, cell);
 		}
-	change.key.values[position] = makeArrayResult(array, lost->context);
+	change.key = with_array(lost, taken, 0);
+	if (!change.deletes)
+		change.replacement = with_array(lost, taken, lost->reference->key->count);
 	MemoryContextSwitchTo(caller);
 	return change;
 }

@@ -76,3 +76,10 @@ create table p (id int primary key); create table c (p int references p); create
 alter table p disable trigger all
 alter table c enable trigger all
 alter table alone disable trigger all
+
+-- case: many-new-keys-cascade
+create table p (id int primary key, code varchar(9) unique); create table c (p bigint references p on update cascade, n int, primary key (p, n)); create table d (p bigint, n int, foreign key (p, n) references c on update cascade); create table e (code text references p (code) on update cascade, was int)
+insert into p select g, g from generate_series(1, 9) g; insert into c select id, n from p, generate_series(1, 2) n; insert into d table c; insert into e select code, id from p
+update p set id = id - 1
+update p set id = 100 - id, code = nullif(code, '5') || 'x'
+table c; table d; table e
