@@ -53,11 +53,12 @@ all_relations(void)
 	return relids;
 }
 
-/* In memory that outlives commits. */
+/* For VACUUM in memory that outlives commits. ANALYZE also runs in workers, which have no portal. */
 static List *
 relations_of(const VacuumStmt *statement)
 {
-	MemoryContext caller = MemoryContextSwitchTo(PortalContext);
+	MemoryContext caller =
+		MemoryContextSwitchTo(statement->is_vacuumcmd ? PortalContext : CurrentMemoryContext);
 	List *relids = statement->rels == NIL && !is_on(statement, "only_database_stats") ? all_relations() : NIL;
 	ListCell *cell;
 
