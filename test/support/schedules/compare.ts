@@ -43,6 +43,8 @@ async function compare(
 
 /** Leaves out sessions and steps while the kind of difference stays. */
 async function shrink(stage: Stage, first: Difference): Promise<Difference> {
+  // Each try would take the whole timeout.
+  if (kindOf(first).includes('the cluster ERROR 57014')) return first;
   let smallest = first;
   const { steps: all } = first.schedule;
   const played = [...first.before, first.found];
@@ -77,6 +79,7 @@ function shown({ schedule: { seed, layout }, before, expected, found }: Differen
     `${nameOf(found.session)}: ${found.text}`,
     `  -- PostgreSQL: ${shownAnswers(expected)}`,
     `  -- cluster:    ${shownAnswers(found)}`,
+    ...(found.requests ?? []).map((request) => `  -- InnoDB waits for ${request}`),
   ].join('\n');
 }
 

@@ -55,7 +55,29 @@ function hasUndone(transaction: Transaction): boolean {
 const meetsLock = ({ cluster, statement }: Symptom): boolean =>
   [waits, 'ERROR 55P03', 'ERROR 40P01'].includes(cluster.text) || statement.includes('skip locked');
 
-/** The differences that do not fail a test. docs/sql-transactions.md names them for users. */
+/** Only the check of a unique index locks gaps in READ COMMITTED. It also locks the next entry, with the plain mode S. */
+const waitsForGap = ({ found }: Symptom): boolean =>
+  (found.requests ?? []).some((request) =>
+    /INSERT_INTENTION$|^(?!PRIMARY|kluster_key_lock)\S+ S$/.test(request),
+  );
+
+/** The transaction has given a row the primary key of one in its snapshot, which another one has removed. InnoDB shows only one of them. */
+function hasReusedKey({ own, statement, before }: Symptom): boolean {
+  return (
+    has(own, /isolation level/) &&
+    own.slice(0, -1).some(({ text, answer }) => {
+      const table = /^(?:insert into|update) (\w) (?:values .*\(|set id = )[246]\b/.exec(text)?.[1];
+      if (table === undefined || !/^(?:INSERT|UPDATE) [1-9]/.test(answer)) return false;
+      const removal = new RegExp(`^(?:delete from ${table} |update ${table} set id)`);
+      return (
+        new RegExp(`\\b${table}\\b`).test(statement) &&
+        before.some((event) => removal.test(event.text) && !own.some((one) => one.text === event.text))
+      );
+    })
+  );
+}
+
+/** The differences that do not fail a test. The first that fits counts. */
 const knownKinds: Readonly<Record<string, (symptom: Symptom) => boolean>> = {
   'another victim of a deadlock': ({ expected, found }) =>
     hasDeadlock(expected.answers) && hasDeadlock(found.answers),
@@ -69,6 +91,24 @@ const knownKinds: Readonly<Record<string, (symptom: Symptom) => boolean>> = {
     ),
   'SERIALIZABLE fails earlier or only on PostgreSQL': ({ postgres }) =>
     postgres.message?.includes('read/write dependencies') === true,
+  'a duplicate key fails at once on one side, and waits on the other': ({ postgres, cluster }) =>
+    [postgres.text, cluster.text].toSorted().join() === `ERROR 23505,${waits}`,
+  'the check of a unique index locks gaps': (symptom) =>
+    [waits, 'ERROR 40P01'].includes(symptom.cluster.text) && waitsForGap(symptom),
+  'FOR SHARE queues behind a waiting writer': (symptom) =>
+    symptom.statement.includes('for share') &&
+    meetsLock(symptom) &&
+    symptom.others.some((other) => other.at(-1)?.answer === waits),
+  'a reused primary key hides the row of the snapshot': (symptom) =>
+    symptom.cluster.text !== waits && hasReusedKey(symptom),
+  'PostgreSQL checks a policy before it locks the row': ({ expected, postgres, cluster }) =>
+    [...expected.answers.values()].some(({ text }) => text === 'ERROR 42501') &&
+    (cluster.text === 'ERROR 40P01' ||
+      (postgres.text === 'ERROR 42501' && [waits, 'ERROR 40001'].includes(cluster.text))),
+  'PostgreSQL waits for the newer version of a row in spite of NOWAIT or SKIP LOCKED': ({
+    statement,
+    postgres,
+  }) => /for key share(?: of \w)? (?:nowait|skip locked)$/.test(statement) && postgres.text === waits,
 };
 
 export const isKnown = (kind: string): boolean => kind in knownKinds;

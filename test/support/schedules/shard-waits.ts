@@ -28,8 +28,18 @@ async function waitersOn(shard: MysqlSession, index: number): Promise<readonly s
   });
 }
 
-/** @returns a function that counts the transactions that wait for a row lock of another one */
-export async function watchShardWaits({ topology }: ComputeNode): Promise<() => Promise<number>> {
+export interface ShardWaits {
+  /** The transactions that wait for a row lock of another one. */
+  count(): Promise<number>;
+  /** The requested locks as `index mode`, such as `PRIMARY X,REC_NOT_GAP`. */
+  requests(): Promise<readonly string[]>;
+  /** Whether an insert has waited for a gap in the latest deadlock of the shards. */
+  hadGapInDeadlock(): Promise<boolean>;
+}
+
+const requests = `SELECT CONCAT(INDEX_NAME, ' ', LOCK_MODE) AS text FROM performance_schema.data_locks WHERE LOCK_STATUS = 'WAITING'`;
+
+export async function watchShardWaits({ topology }: ComputeNode): Promise<ShardWaits> {
   const { signal } = new AbortController();
   const shards: MysqlSession[] = [];
   for (const { host, port } of topology.shards.flatMap(({ nodes }) => nodes)) {
@@ -38,5 +48,17 @@ export async function watchShardWaits({ topology }: ComputeNode): Promise<() => 
     afterFile(() => Promise.resolve(closeMysql(link)));
     shards.push(new MysqlSession(address, signal, link));
   }
-  return async () => new Set((await Promise.all(shards.map(waitersOn))).flat()).size;
+  const ask = async (sql: string, column: string) =>
+    (await Promise.all(shards.map((shard) => shard.query(sql)))).flat().map((row) => String(row[column]));
+  return {
+    count: async () => new Set((await Promise.all(shards.map(waitersOn))).flat()).size,
+    requests: () => ask(requests, 'text'),
+    async hadGapInDeadlock() {
+      // Each report begins with its time.
+      const reports = (await ask('SHOW ENGINE INNODB STATUS', 'Status')).map(
+        (status) => /LATEST DETECTED DEADLOCK.*WE ROLL BACK/s.exec(status)?.[0] ?? '',
+      );
+      return reports.toSorted().at(-1)?.includes('insert intention waiting') === true;
+    },
+  };
 }

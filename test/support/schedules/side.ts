@@ -17,6 +17,8 @@ export interface Answer {
 /** A step, and what has become of the statements that ran then, by session. */
 export interface Event extends Step {
   readonly answers: ReadonlyMap<number, Answer>;
+  /** In an event that differs: the locks for which the shards wait. */
+  readonly requests?: readonly string[];
 }
 
 export const waits = 'waits';
@@ -94,10 +96,11 @@ export class Side {
     return session;
   }
 
-  async use({ schema }: Layout, more = ''): Promise<void> {
-    const settings = `SET search_path = ${schema}; ${more}`;
+  async use({ schema }: Layout, more: string): Promise<void> {
+    const path = `SET search_path = ${schema}`;
+    const settings = `${path}; ${more}`;
     if (settings === this.#settings) return;
-    await this.owner.query(settings);
+    await this.owner.query(path);
     for (const { client } of this.#sessions) await client.query(`SET ROLE ${player}; ${settings}`);
     this.#settings = settings;
   }

@@ -5,7 +5,7 @@ import { afterFile } from '../run/after-file.ts';
 import type { SecondComputeNode } from '../second-compute-node.ts';
 import type { Schedule, Step } from './generator.ts';
 import { forPostgres, type Layout } from './layouts.ts';
-import { watchShardWaits } from './shard-waits.ts';
+import { watchShardWaits, type ShardWaits } from './shard-waits.ts';
 import { cancel, player, Side, waits, type Answer, type Event } from './side.ts';
 
 /** An order in which PostgreSQL comes to the rows. */
@@ -41,13 +41,13 @@ function filling({ tables }: Layout, order?: RowOrder): string {
 export class Stage {
   readonly #plain: Side;
   readonly #cluster: Side;
-  readonly #countWaiters: () => Promise<number>;
+  readonly #shards: ShardWaits;
   readonly #schemas = new Set<string>();
 
-  private constructor(plain: Side, cluster: Side, countWaiters: () => Promise<number>) {
+  private constructor(plain: Side, cluster: Side, shards: ShardWaits) {
     this.#plain = plain;
     this.#cluster = cluster;
-    this.#countWaiters = countWaiters;
+    this.#shards = shards;
   }
 
   /** Starts a plain PostgreSQL on `port`. */
@@ -137,16 +137,19 @@ export class Stage {
   /** Ends with the first event that differs. */
   async playOnCluster(layout: Layout, model: readonly Event[]): Promise<readonly Event[]> {
     const side = this.#cluster;
-    await side.use(layout);
+    await side.use(layout, `SET statement_timeout = ${2 * deadlockMs}`);
     const emptying = layout.tables.map(({ name }) => `delete from ${name}`).toReversed();
     await side.owner.query(`${emptying.join('; ')}; ${filling(layout)}`);
     const events: Event[] = [];
     for (const expected of model) {
       const event = await side.take(expected, this.#allWaitOnCluster(expected));
+      if (!isSameEvent(event, expected)) {
+        const hadGap = hasDeadlock(event.answers) && (await this.#shards.hadGapInDeadlock());
+        const requests = hadGap ? ['INSERT_INTENTION'] : await this.#shards.requests();
+        await side.rollBack();
+        return [...events, { ...event, requests }];
+      }
       events.push(event);
-      if (isSameEvent(event, expected)) continue;
-      await side.rollBack();
-      break;
     }
     return events;
   }
@@ -156,7 +159,7 @@ export class Stage {
     let since: number | undefined;
     return async () => {
       const { running } = side;
-      if ((await this.#countWaiters()) < running.length) return false;
+      if ((await this.#shards.count()) < running.length) return false;
       if (running.every((session) => answers.get(session)?.text === waits)) return true;
       since ??= performance.now();
       const isInDeadlock = hasDeadlock(answers) && running.length > 1 && !hasDeadlock(side.answers);

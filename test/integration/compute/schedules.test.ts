@@ -1,0 +1,34 @@
+import { beforeAll, expect, it } from 'vitest';
+import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { seedsOf } from '../../support/lifetime/seeds.ts';
+import { compareSchedules } from '../../support/schedules/compare.ts';
+import { openTrack, runAllRaces } from '../../support/schedules/races.ts';
+import { Stage } from '../../support/schedules/stage.ts';
+import { startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
+
+/** Samples of `long/compute/schedules` and `long/compute/races`. */
+
+const port = 29_840;
+
+let first: ComputeNode;
+let second: SecondComputeNode;
+
+beforeAll(async () => {
+  first = await startComputeNode(port);
+  second = await startSecondComputeNode(first, 2, port + 1);
+});
+
+it('gives the rows, errors and waits of PostgreSQL in generated schedules', async () => {
+  const stage = await Stage.open(first, second, port + 2);
+  const { faults } = await compareSchedules(stage, seedsOf('0-24,55-74,105-124,200-214'));
+  expect(faults.join('\n')).toBe('');
+});
+
+it('has no orphan, duplicate, lost update or deadlock after races', async () => {
+  const track = await openTrack([first, second], {
+    placement: 'two shards',
+    key: 'code',
+    action: 'no action',
+  });
+  await runAllRaces(track, { level: 'read committed', rounds: 15 });
+});
