@@ -35,6 +35,7 @@
 #include "definitions/tables/ddl_track.h"
 #include "read/deparse.h"
 #include "read/joins/key_filter.h"
+#include "read/locking/row_list.h"
 #include "read/row_security.h"
 #include "read/statistics/activity.h"
 #include "remote/connections/deadlock.h"
@@ -108,6 +109,8 @@ _PG_init(void)
 	kluster_after_log_round = kluster_schedule_statistics;
 	kluster_repeats_statement = kluster_replaying;
 	kluster_find_hidden_tables = kluster_hidden_tables;
+	kluster_row_lister = kluster_list_rows;
+	kluster_row_list_checker = kluster_is_list_current;
 	kluster_update_init();
 	kluster_takeover_init();
 	kluster_redirect_direct_calls();

@@ -15,6 +15,9 @@
 
 #include "table/foreign_key_entry.h"
 
+/* For the rows that refer to one value, while others keep moving them. */
+#define KLUSTER_MOST_SEARCHES 1000
+
 typedef enum KlusterReferenceQuery
 {
 	KLUSTER_FIND_REFERENCED,
@@ -29,8 +32,10 @@ typedef struct KlusterReference
 {
 	const KlusterForeignKeyEntry *key; /* refers to the whole table, also if a partition of it was changed */
 	bool at_referenced;				   /* the changed table has the referenced rows */
-	int array_at;	 /* the column for which its queries take an array (reference_values.h); -1: none */
-	bool only_reads; /* its searches lock nothing */
+	int array_at;		   /* the column for which its queries take an array (reference_values.h); -1: none */
+	bool only_reads;	   /* its searches lock nothing */
+	bool is_validating;	   /* so the referencing rows are not locked already */
+	bool may_be_withdrawn; /* a new value, which is then not worth a wait for its referenced row */
 	Oid changed;
 	Oid constraint; /* the entry for the changed table ... */
 	char *name;		/* ... and its name */

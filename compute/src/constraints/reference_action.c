@@ -9,6 +9,8 @@
 
 #include "constraints/reference_action.h"
 #include "constraints/reference_check.h"
+#include "read/locking/locker.h"
+#include "read/snapshot_rows.h"
 
 static char
 action_for(const KlusterReference *reference, const KlusterKeyChange *change)
@@ -71,7 +73,16 @@ kluster_act(KlusterReference *reference, const KlusterKeyChange *change)
 	}
 	if (reference->texts[query] == NULL)
 		reference->texts[query] = text_of(reference, action, change->deletes);
-	(void) kluster_run_reference_query(reference, query, change);
+	/* A row that could not be followed to its new primary key would become an orphan. */
+	for (int searches = 0; searches < KLUSTER_MOST_SEARCHES; searches++)
+	{
+		uint64 missed = kluster_missed_rows;
+
+		(void) kluster_run_reference_query(reference, query, change);
+		if (missed == kluster_missed_rows || !kluster_has_referencing(reference, &change->key))
+			return;
+	}
+	kluster_raise_concurrent_update();
 }
 
 bool

@@ -17,6 +17,8 @@
 #include "constraints/reference_known.h"
 #include "constraints/reference_probe.h"
 #include "constraints/violation.h"
+#include "read/locking/locker.h"
+#include "read/snapshot_rows.h"
 
 static int
 count_nulls(const KlusterReference *reference, const KlusterKeyRow *row)
@@ -56,11 +58,28 @@ finds(KlusterReference *reference, KlusterReferenceQuery query, const KlusterKey
 			kluster_append_referencing(&sql, reference, row->nulls);
 		if (query != KLUSTER_FIND_REFERENCED)
 			appendStringInfoString(&sql, " LIMIT 1");
-		if (!reference->only_reads)
+		if (!reference->only_reads &&
+			(query == KLUSTER_FIND_REFERENCED || reference->at_referenced || reference->is_validating))
 			appendStringInfoString(&sql, " FOR KEY SHARE");
 		reference->texts[query] = sql.data;
 	}
 	return kluster_run_reference_query(reference, query, &change);
+}
+
+/* A row that cannot be followed to its new primary key is found by the next search. */
+bool
+kluster_has_referencing(KlusterReference *reference, const KlusterKeyRow *row)
+{
+	for (int searches = 1;; searches++)
+	{
+		uint64 missed = kluster_missed_rows;
+		bool has = finds(reference, KLUSTER_FIND_REFERENCING, row);
+
+		if (has || missed == kluster_missed_rows)
+			return has;
+		if (searches == KLUSTER_MOST_SEARCHES)
+			kluster_raise_concurrent_update();
+	}
 }
 
 static bool
@@ -78,6 +97,8 @@ locks_referenced(KlusterReference *reference, const KlusterKeyRow *row)
 bool
 kluster_violates_reference(KlusterReference *reference, const KlusterKeyRow *row)
 {
+	uint64 missed = kluster_missed_rows;
+
 	if (count_nulls(reference, row) > 0)
 	{
 		/* MATCH FULL. The query depends on which columns are NULL. */
@@ -89,11 +110,13 @@ kluster_violates_reference(KlusterReference *reference, const KlusterKeyRow *row
 	if (kluster_is_known_value(reference, row))
 		return false;
 	if (reference->at_referenced)
-		return finds(reference, KLUSTER_FIND_REFERENCING, row) &&
-			   !finds(reference, KLUSTER_FIND_REFERENCED, row);
+		return kluster_has_referencing(reference, row) && !finds(reference, KLUSTER_FIND_REFERENCED, row);
+	if (reference->may_be_withdrawn && !finds(reference, KLUSTER_FIND_REFERENCING, row))
+		return false;
 	if (locks_referenced(reference, row) || !finds(reference, KLUSTER_FIND_REFERENCING, row))
 		return false;
-	if (IsolationUsesXactSnapshot())
+	/* Another row with the same key does not make up for one that was deleted during the wait. */
+	if (IsolationUsesXactSnapshot() || missed != kluster_missed_rows)
 		return true;
 	kluster_await_referenced(reference);
 	return !locks_referenced(reference, row);
@@ -155,16 +178,10 @@ raise_violation(const KlusterReference *reference, const KlusterKeyRow *row, boo
 					errtableconstraint(relation, reference->name)));
 }
 
-bool
-kluster_has_referencing(KlusterReference *reference, const KlusterKeyRow *row)
-{
-	return finds(reference, KLUSTER_FIND_REFERENCING, row);
-}
-
 void
 kluster_check_restricted(KlusterReference *reference, const KlusterKeyRow *row)
 {
-	if (finds(reference, KLUSTER_FIND_REFERENCING, row))
+	if (kluster_has_referencing(reference, row))
 		raise_violation(reference, row, true);
 }
 
@@ -225,6 +242,7 @@ kluster_check_all_references(Oid constraint)
 	KlusterReference *reference = kluster_reference(constraint, false);
 	SPITupleTable *found;
 
+	reference->is_validating = true;
 	kluster_begin_reference_queries();
 	found = doubtful_values(reference);
 	for (uint64 i = 0; i < found->numvals; i++)

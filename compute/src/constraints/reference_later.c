@@ -9,6 +9,7 @@
 #include "constraints/reference_check.h"
 #include "constraints/reference_known.h"
 #include "constraints/reference_later.h"
+#include "constraints/reference_log.h"
 #include "constraints/reference_probe.h"
 #include "table/foreign_key.h"
 
@@ -50,6 +51,9 @@ probe_together(const List *checks)
 	KlusterProbe *probe;
 	int taken = 0;
 
+	/* Only a query lets them send their changes first. */
+	if (kluster_has_logging_statements())
+		return list_length(checks);
 	kluster_begin_reference_queries();
 	probe = kluster_begin_probe();
 	for (int values = 0; taken < list_length(checks) && values < KLUSTER_MOST_VALUES; taken++)
@@ -79,6 +83,8 @@ check_values(const KlusterLaterValues *later, bool raises)
 
 	kluster_begin_reference_queries();
 	reference = reference_of(later);
+	/* Without a probe before it, the question would double the requests. */
+	reference->may_be_withdrawn = kluster_is_compared_by_shard(reference->key);
 	for (int i = 0; i < later->count && !is_violated; i++)
 	{
 		KlusterKeyRow row = next_row(reference, &at);

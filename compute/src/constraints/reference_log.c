@@ -327,3 +327,9 @@ kluster_has_turns_left(const EState *estate)
 
 	return statement != NULL && statement->queue != NIL;
 }
+
+bool
+kluster_has_logging_statements(void)
+{
+	return !dlist_is_empty(&statements);
+}

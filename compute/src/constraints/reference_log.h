@@ -27,6 +27,9 @@ extern void kluster_log_move(const List *logs, HeapTuple before, TupleTableSlot 
 /* Call it at the end of the statement, when the shards have all its changes. */
 extern void kluster_enforce_references(EState *estate);
 
+/* Is a statement with logs running? */
+extern bool kluster_has_logging_statements(void);
+
 /* Do actions or checks still wait among its AFTER triggers? */
 extern bool kluster_has_turns_left(const EState *estate);
 

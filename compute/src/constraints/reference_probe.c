@@ -7,6 +7,7 @@
 #include "constraints/reference_end.h"
 #include "constraints/reference_known.h"
 #include "constraints/reference_probe.h"
+#include "remote/connections/footprint.h"
 #include "remote/connections/level.h"
 #include "remote/connections/state.h"
 #include "remote/transactions/commit_wait.h"
@@ -204,7 +205,7 @@ append_question(StringInfo sql, const Question *question)
 		if (!end->has_key_lock && kluster_uses_snapshots())
 			kluster_note_key_share(question->shard);
 	}
-	appendStringInfoString(sql, " AS kluster_held");
+	appendStringInfoString(sql, KLUSTER_KEY_CHECK_ALIAS);
 }
 
 static KlusterConnection *

@@ -41,13 +41,13 @@ add_turn(KlusterKeyLogs *statement, int changes)
 static bool
 needs_turn(const KlusterKeyLog *log)
 {
-const PlannedStmt *planned = log->statement->estate->es_plannedstmt;
+	const PlannedStmt *planned = log->statement->estate->es_plannedstmt;
 
-if (log->reference->at_referenced)
-return true;
-if (log->statement->acting != NULL || kluster_is_deferred_key(log->reference->key))
-return false;
-return (log->meets_triggers && log->statement->queue != NIL) || (planned != NULL && planned->hasModifyingCTE);
+	if (log->reference->at_referenced)
+		return true;
+	if (log->statement->acting != NULL || kluster_is_deferred_key(log->reference->key))
+		return false;
+	return log->meets_triggers || (planned != NULL && planned->hasModifyingCTE);
 }
 
 void

@@ -24,6 +24,7 @@
 
 #include "base/compat.h"
 #include "index/recent_digests.h"
+#include "remote/transactions/isolation.h"
 #include "table/keys/earlier_key.h"
 #include "table/keys/key_form.h"
 #include "table/layer.h"
@@ -272,6 +273,7 @@ violated_index(Relation relation, const char *message)
 void
 kluster_raise_duplicate(Relation relation, Relation index, const char *key)
 {
+	kluster_before_duplicate_error(RelationGetRelid(relation));
 	ereport(ERROR,
 			(errcode(ERRCODE_UNIQUE_VIOLATION),
 			 errmsg("duplicate key value violates unique constraint \"%s\"", RelationGetRelationName(index)),

@@ -87,6 +87,7 @@ note_read(const KlusterScan *scan, const char *sql)
 		.sql = sql,
 		.relid = list_length(scan->relids) == 1 ? linitial_oid(scan->relids) : InvalidOid,
 		.is_per_row = is_table && *kluster_find_outside(sql, " LIMIT ") == '\0',
+		.joined = scan->relids,
 	};
 	ListCell *cell;
 

@@ -243,6 +243,9 @@ void
 kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *target)
 {
 	prepare_conflicts(modify, plan, target);
+	if (plan != NULL && plan->operation == CMD_INSERT && modify->conflicts == NULL &&
+		modify->references != NIL)
+		modify->early = kluster_take_early_triggers(target);
 	kluster_begin_stored_rows(modify);
 
 	modify->returns_header = kluster_returns_header(plan);
@@ -598,6 +601,7 @@ static TupleTableSlot *
 store_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot)
 {
 	KlusterModify *modify = kluster_inserter(target);
+	const KlusterModify *first = target->ri_FdwState;
 	KlusterFate fate = modify->proposal == NULL ? KLUSTER_UNDECIDED : modify->proposal->fate;
 	bool exists = fate == KLUSTER_EXISTS;
 
@@ -609,6 +613,7 @@ store_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot)
 		kluster_find_duplicates(modify, &slot, 1, &exists);
 	if (exists || is_excluded(modify, slot))
 		return NULL;
+	kluster_queue_early_triggers(first->early, first->owner, target, NULL, slot);
 	if (!modify->collects)
 	{
 		if (fate != KLUSTER_STORED && kluster_insert_row(modify, slot) == 0)
@@ -633,12 +638,7 @@ kluster_insert(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	if (stored != NULL)
 		kluster_note_stored(kluster_inserter(target), stored);
 	if (stored == slot)
-	{
-		const KlusterModify *first = target->ri_FdwState;
-
 		kluster_pass_guards(kluster_inserter(target)->guards, slot, NULL, estate);
-		kluster_queue_early_triggers(first->early, first->owner, target, NULL, slot);
-	}
 	if (stored == NULL || !kluster_inserter(target)->returns_header)
 		return stored;
 	/* As in PostgreSQL, a row that ON CONFLICT has updated keeps the lock of this transaction. */

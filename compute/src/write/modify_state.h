@@ -51,10 +51,11 @@ typedef struct KlusterModify
 	SubTransactionId running_in; /* InvalidSubTransactionId: it has changed all its rows */
 	KlusterIdentity *identity;
 	struct KlusterCandidates
-		*candidates;	  /* of its scan (recheck.h); NULL: the scan locks the rows, or there is none */
-	const List *assigned; /* attribute numbers, in the order of the plan */
-	Bitmapset *protected; /* kluster_protected_columns(), if it can update rows */
-	char *birth;		  /* of the next new row, in MySQL; NULL: it has not moved here */
+		*candidates;		  /* of its scan (recheck.h); NULL: the scan locks the rows, or there is none */
+	const List *assigned;	  /* attribute numbers, in the order of the plan */
+	TupleTableSlot *unlocked; /* for a new row that is checked before its lock; NULL: none is */
+	Bitmapset *protected;	  /* kluster_protected_columns(), if it can update rows */
+	char *birth;			  /* of the next new row, in MySQL; NULL: it has not moved here */
 	KlusterIdentity *stored_key;	 /* for kluster_note_stored(); NULL: the rows are not recorded */
 	struct KlusterRowReader *reader; /* stored_row.h; NULL: not needed yet */
 	EState *estate;

@@ -87,15 +87,49 @@ changes_key(KlusterModify *modify, const ResultRelInfo *target, TupleTableSlot *
 	return false;
 }
 
+/* Without BEFORE triggers, PostgreSQL checks the new row before it asks for the lock. */
+static void
+check_before_lock(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
+{
+	HeapTupleData before = kluster_former_row(modify, target, row);
+	TupleTableSlot *after = ExecClearTuple(modify->unlocked);
+	const ListCell *cell;
+
+	heap_deform_tuple(&before, after->tts_tupleDescriptor, after->tts_values, after->tts_isnull);
+	foreach(cell, modify->assigned)
+		after->tts_values[lfirst_int(cell) - 1] =
+			slot_getattr(row, foreach_current_index(cell) + 1, &after->tts_isnull[lfirst_int(cell) - 1]);
+	ExecStoreVirtualTuple(after)->tts_tableOid = before.t_tableOid;
+	if (modify->relation->rd_rel->relispartition && !ExecPartitionCheck(target, after, modify->estate, false))
+		return;
+	kluster_check_policies(modify, target, after, WCO_RLS_UPDATE_CHECK);
+	kluster_check_row(modify, target, after, modify->estate);
+}
+
+/* The row is checked again after the lock, which no function must be able to tell. */
+static bool
+checks_before_lock(const ResultRelInfo *target, KlusterCalls calls)
+{
+	const TupleConstr *constraints = RelationGetDescr(target->ri_RelationDesc)->constr;
+
+	return calls.volatiles == 0 && calls.stables == 0 &&
+		   (constraints == NULL || !constraints->has_generated_stored) &&
+		   (target->ri_WithCheckOptions != NIL || (constraints != NULL && constraints->num_check > 0));
+}
+
 static void
 want_row(KlusterRowQueue *queue, TupleTableSlot *row, void *state)
 {
 	ResultRelInfo *target = target_of(state, row);
 	KlusterModify *modify = locking(target);
+	KlusterFoundRow *found;
 
-	if (modify != NULL)
-		kluster_queue_candidate(queue, modify->candidates, ctid_of(modify, row))->changes_key =
-			changes_key(modify, target, row);
+	if (modify == NULL)
+		return;
+	found = kluster_queue_candidate(queue, modify->candidates, ctid_of(modify, row));
+	found->changes_key = changes_key(modify, target, row);
+	if (found->outcome == KLUSTER_FOUND && modify->unlocked != NULL)
+		check_before_lock(modify, target, row);
 }
 
 static bool
@@ -169,7 +203,7 @@ pass_row(TupleTableSlot *row, void *state)
 
 /* Returns whether it has BEFORE triggers for rows. Their values are not known yet, so PostgreSQL goes by the assigned columns. */
 static bool
-prepare_target(ModifyTableState *state, ResultRelInfo *target, KlusterModify *modify)
+prepare_target(ModifyTableState *state, ResultRelInfo *target, KlusterModify *modify, KlusterCalls calls)
 {
 	const TriggerDesc *triggers = target->ri_TrigDesc;
 
@@ -177,7 +211,12 @@ prepare_target(ModifyTableState *state, ResultRelInfo *target, KlusterModify *mo
 		return triggers != NULL && triggers->trig_delete_before_row;
 	modify->assigned = assigned_columns(state, target);
 	if (triggers == NULL || !triggers->trig_update_before_row)
+	{
+		if (checks_before_lock(target, calls))
+			modify->unlocked =
+				ExecInitExtraTupleSlot(modify->estate, RelationGetDescr(modify->relation), &TTSOpsVirtual);
 		return false;
+	}
 	if (bms_overlap_list(modify->protected, modify->assigned))
 		modify->candidates->locker->strength = LCS_FORUPDATE;
 	return true;
@@ -217,7 +256,7 @@ kluster_lock_before_change(ModifyTableState *state, KlusterCalls calls)
 		{
 			is_needed = true;
 			has_triggers |=
-				prepare_target(state, &state->resultRelInfo[i], locking(&state->resultRelInfo[i]));
+				prepare_target(state, &state->resultRelInfo[i], locking(&state->resultRelInfo[i]), calls);
 		}
 	if (!is_needed)
 		return;

@@ -211,6 +211,8 @@ lock_for_branch(const KlusterBranchChanges *changes)
 	{
 		const KlusterUsedTable *table = lfirst(cell);
 
+		if (table->key_level != 0)
+			lock_at_level(places, table->text, ShareLock, table->key_level);
 		if (table->lock_level == 0 && !IsolationUsesXactSnapshot())
 			continue;
 		if (!has_links)

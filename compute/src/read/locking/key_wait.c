@@ -83,7 +83,7 @@ is_withdrawn(KlusterConnection *connection)
 
 /* Until the lock is granted. The transaction itself can be the last sharer, which only it can tell. */
 static void
-wait_in_turns(const KeyWait *wait, KlusterConnection *own, KlusterConnection *waiter)
+wait_in_turns(const KeyWait *wait, KlusterConnection *own, KlusterConnection *waiter, const char *branch)
 {
 	for (int turn = FIRST_TURN;; turn = Min(2 * turn, LONGEST_TURN))
 	{
@@ -91,8 +91,12 @@ wait_in_turns(const KeyWait *wait, KlusterConnection *own, KlusterConnection *wa
 								kluster_lock_clause(wait->strength, LockWaitBlock));
 
 		if (kluster_execute_unless(waiter, sql, NULL, is_withdrawn) ||
-			kluster_error_code(waiter) == ER_LOCK_DEADLOCK ||
-			(wait->strength == LCS_FORUPDATE && is_free(wait, own, wait->index, wait->strength)))
+			kluster_error_code(waiter) == ER_LOCK_DEADLOCK)
+			return;
+		/* Gives back those of the locks that it has got. */
+		kluster_execute(waiter, psprintf("XA END %s; XA ROLLBACK %s; XA START %s", branch, branch, branch),
+						NULL);
+		if (wait->strength == LCS_FORUPDATE && is_free(wait, own, wait->index, wait->strength))
 			return;
 		if (GetCurrentTimestamp() >= TimestampTzPlusMilliseconds(wait->since, wait->patience))
 			ereport(ERROR,
@@ -116,7 +120,7 @@ wait_aside(KeyWait *wait, KlusterConnection *own)
 	{
 		kluster_execute(waiter, psprintf("XA START %s", branch), NULL);
 		waiter->waits_since = wait->since;
-		wait_in_turns(wait, own, waiter);
+		wait_in_turns(wait, own, waiter, branch);
 		/* The first statement fails after a deadlock. */
 		(void) kluster_try_execute(waiter, psprintf("XA END %s", branch), 0);
 		has_ended =

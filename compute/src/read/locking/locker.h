@@ -88,6 +88,9 @@ kluster_identity_width(const KlusterRowLocker *locker)
 /* take.c: locks KlusterFoundRows, and gives each its outcome. Allocates in the current memory context. */
 extern void kluster_lock_rows(KlusterRowLocker *locker, const List *rows);
 
+/* How many rows of this process have been deleted or have got other keys before it had their locks. */
+extern uint64 kluster_missed_rows;
+
 /* find.c: reads the rows that match a condition, without locks. */
 typedef struct KlusterFinder KlusterFinder;
 

@@ -40,6 +40,8 @@ typedef struct Entry
 	List *rows;
 } Entry;
 
+uint64 kluster_missed_rows = 0;
+
 /* The condition that the row has got the lock of its entry, if it needs one. */
 static const char *
 entry_text(const Request *request)
@@ -295,6 +297,7 @@ lock_and_follow(KlusterRowLocker *locker, const List *rows)
 			kluster_raise_concurrent_update();
 		lock_by_keys(locker, rows);
 		rows = with_outcome(rows, KLUSTER_MISSED, KLUSTER_LOCKED_ROWS);
+		kluster_missed_rows += list_length(rows);
 		if (rows != NIL && kluster_uses_snapshots())
 			refuse_lost_rows(locker, rows);
 		if (IsolationUsesXactSnapshot() || !locker->table->has_stamps)

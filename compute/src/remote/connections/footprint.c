@@ -74,6 +74,7 @@ static void
 note_query(KlusterFootprint *footprint, const char *sql, int level)
 {
 	bool locks = strstr(sql, " FOR UPDATE") != NULL || strstr(sql, " FOR SHARE") != NULL;
+	bool checks_keys = locks && *kluster_find_outside(sql, KLUSTER_KEY_CHECK_ALIAS) != '\0';
 
 	for (const char *at = strpbrk(sql, "`'"); at != NULL; at = strpbrk(at, "`'"))
 	{
@@ -81,7 +82,7 @@ note_query(KlusterFootprint *footprint, const char *sql, int level)
 		KlusterUsedTable *table = end == NULL ? NULL : use_table(footprint, at, end);
 
 		if (table != NULL && locks && level != 0)
-			lower_level(&table->lock_level, level);
+			lower_level(checks_keys ? &table->key_level : &table->lock_level, level);
 		at = end != NULL ? end : kluster_skip_quoted(at);
 	}
 }
@@ -163,7 +164,7 @@ kluster_note_used_tables(KlusterConnection *connection, const char *sql)
 	KlusterFootprint *footprint = kluster_footprint(connection);
 	MemoryContext caller = MemoryContextSwitchTo(footprint->context);
 
-	note_query(footprint, sql, 0);
+	note_query(footprint, sql, connection->depth);
 	MemoryContextSwitchTo(caller);
 }
 
@@ -207,7 +208,8 @@ kluster_has_work_below(KlusterConnection *connection, int level)
 	{
 		const KlusterUsedTable *table = lfirst(cell);
 
-		if (table->lock_level != 0 && table->lock_level < level)
+		if ((table->lock_level != 0 && table->lock_level < level) ||
+			(table->key_level != 0 && table->key_level < level))
 			return true;
 	}
 	return (footprint->unknown_level != 0 && footprint->unknown_level < level) ||
@@ -234,7 +236,10 @@ kluster_end_footprint_level(KlusterConnection *connection, int level, bool is_co
 	end_level(&footprint->stored_level, level, is_commit);
 	end_level(&footprint->unknown_level, level, is_commit);
 	foreach(cell, footprint->tables)
+	{
 		end_level(&((KlusterUsedTable *) lfirst(cell))->lock_level, level, is_commit);
+		end_level(&((KlusterUsedTable *) lfirst(cell))->key_level, level, is_commit);
+	}
 	count = list_length(footprint->changes);
 	while (count > 0 && ((KlusterSentChange *) list_nth(footprint->changes, count - 1))->level >= level)
 		count--;

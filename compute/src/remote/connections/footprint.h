@@ -21,6 +21,7 @@ typedef struct KlusterUsedTable
 	bool is_target;		 /* of a change ... */
 	bool has_shard_keys; /* ... for which MySQL has enforced its foreign keys */
 	int lock_level;		 /* the outermost one at which a query has locked rows; 0: none */
+	int key_level;		 /* the same for the check of a foreign key */
 } KlusterUsedTable;
 
 typedef struct KlusterSentChange
@@ -56,7 +57,10 @@ extern KlusterFootprint *kluster_footprint(KlusterConnection *connection);
 /* Records a statement, after the savepoints for it are counted. Has no effect outside of a branch. */
 extern void kluster_note_statement(KlusterConnection *connection, const char *sql);
 
-/* Records only the tables of a query, and not its locks. */
+/* In the text of a query that checks foreign keys. */
+#define KLUSTER_KEY_CHECK_ALIAS " AS kluster_held_key"
+
+/* Records a query that has followed the last statement in its request. */
 extern void kluster_note_used_tables(KlusterConnection *connection, const char *sql);
 
 /* The last statement changes rows in InnoDB, unless it fails. */

@@ -16,6 +16,7 @@
 #include "remote/connections/connect.h"
 #include "remote/connections/wait.h"
 #include "remote/statements/branch.h"
+#include "remote/transactions/commit_turn.h"
 #include "remote/transactions/isolation.h"
 #include "remote/transactions/silence.h"
 #include "remote/transactions/snapshot.h"
@@ -291,9 +292,11 @@ raise_outdated(const char *detail)
 					errdetail_internal("%s", detail), errhint("The transaction might succeed if retried.")));
 }
 
+typedef KlusterProof (*Prover)(const void *argument);
+
 /* A query can fail for the newer rows, as by a division by zero. The next attempt then works with locks, and needs no proof. */
 static KlusterProof
-try_proof(KlusterReadFilter filter, const void *argument, void (*between)(void))
+try_proof(Prover prover, const void *argument)
 {
 	uint32 held = InterruptHoldoffCount;
 	MemoryContext caller = CurrentMemoryContext;
@@ -301,7 +304,7 @@ try_proof(KlusterReadFilter filter, const void *argument, void (*between)(void))
 
 	PG_TRY();
 	{
-		proof = kluster_prove_reads(filter, argument, between);
+		proof = prover(argument);
 	}
 	PG_CATCH();
 	{
@@ -316,9 +319,9 @@ try_proof(KlusterReadFilter filter, const void *argument, void (*between)(void))
 }
 
 static void
-prove(KlusterReadFilter filter, const void *argument)
+prove(Prover prover, const void *argument)
 {
-	KlusterProof proof = try_proof(filter, argument, NULL);
+	KlusterProof proof = try_proof(prover, argument);
 
 	if (proof == KLUSTER_PROVED)
 		return;
@@ -346,6 +349,18 @@ stays_read_only(void)
 		   (parameter->gen.stack == NULL || parameter->gen.stack->nest_level <= 1);
 }
 
+static KlusterProof
+with_locks(const void *argument)
+{
+	return kluster_prove_reads(NULL);
+}
+
+static KlusterProof
+before_rollback(const void *argument)
+{
+	return kluster_preserve_reads(is_summary, NULL);
+}
+
 void
 kluster_before_read(const KlusterRead *read)
 {
@@ -354,13 +369,13 @@ kluster_before_read(const KlusterRead *read)
 	if (!kluster_add_read(read))
 	{
 		if (IsolationIsSerializable())
-			prove(NULL, NULL);
+			prove(with_locks, NULL);
 		else
 			isolation.lacks_reads = true;
 	}
 	/* A rollback to a savepoint changes the rows of the transaction too, and nothing can be proved before it. */
 	if (IsolationIsSerializable() && isolation.has_changed && IsSubTransaction() && !read->is_per_row)
-		prove(is_summary, NULL);
+		prove(before_rollback, NULL);
 }
 
 void
@@ -378,11 +393,16 @@ is_hidden_by(const KlusterRead *read, const void *argument)
 {
 	const KlusterWrite *write = argument;
 
-	if (read->shard != write->shard)
+	if (read->shard != write->shard ||
+		(OidIsValid(write->relid) && !list_member_oid(read->joined, write->relid)))
 		return false;
-	if (write->inserts)
-		return read->relid == write->relid || !OidIsValid(read->relid);
-	return !write->keeps_keys || !read->is_per_row;
+	return write->inserts || !write->keeps_keys || !read->is_per_row;
+}
+
+static KlusterProof
+before_write(const void *argument)
+{
+	return kluster_preserve_reads(is_hidden_by, argument);
 }
 
 void
@@ -391,9 +411,28 @@ kluster_before_write(const KlusterWrite *write)
 	if (isolation.method != SNAPSHOTS)
 		return;
 	if (IsolationIsSerializable())
-		prove(is_hidden_by, write);
+		prove(before_write, write);
 	isolation.has_changed = true;
 	kluster_cached_connection(KLUSTER_DATA, write->shard)->has_changed = true;
+}
+
+static KlusterProof
+after_duplicate(const void *argument)
+{
+	return kluster_are_lists_current(*(const Oid *) argument) ? KLUSTER_PROVED : KLUSTER_OUTDATED;
+}
+
+void
+kluster_before_duplicate_error(Oid relid)
+{
+	if (isolation.method == SNAPSHOTS && IsolationIsSerializable())
+		prove(after_duplicate, &relid);
+}
+
+static KlusterProof
+without_snapshots(const void *argument)
+{
+	return kluster_prove_reads(kluster_give_up_snapshots);
 }
 
 void
@@ -405,7 +444,7 @@ kluster_switch_to_locks(void)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("a transaction that has imported a snapshot cannot run DDL on tables")));
 	if (isolation.method == SNAPSHOTS &&
-		(isolation.lacks_reads || try_proof(NULL, NULL, kluster_give_up_snapshots) != KLUSTER_PROVED))
+		(isolation.lacks_reads || try_proof(without_snapshots, NULL) != KLUSTER_PROVED))
 	{
 		failures = MOST_FAILURES;
 		raise_outdated(
@@ -424,14 +463,22 @@ make_reader(KlusterConnection *connection, void *argument)
 	connection->has_read_locks = true;
 }
 
+static KlusterProof
+for_commit(const void *argument)
+{
+	return kluster_prove_for_commit();
+}
+
 void
 kluster_finish_isolation(void)
 {
 	if (isolation.method == SNAPSHOTS && IsolationIsSerializable() && isolation.has_changed)
 	{
-		prove(NULL, NULL);
 		kluster_each_connection(make_reader, NULL);
+		prove(for_commit, NULL);
 	}
+	else if (isolation.method == LOCKS && IsolationIsSerializable())
+		kluster_take_commit_turns(NIL);
 	if (isolation.method == LOCKS || isolation.has_changed)
 		failures = 0;
 	kluster_end_snapshots();

@@ -75,6 +75,9 @@ typedef struct KlusterWrite
 /* Call it before the change is sent. */
 extern void kluster_before_write(const KlusterWrite *write);
 
+/* Raises a serialization failure instead, if the transaction may have seen that the key was free. */
+extern void kluster_before_duplicate_error(Oid relid);
+
 /* Goes on with locks instead of snapshots. Raises an error if rows that were read have changed. */
 extern void kluster_switch_to_locks(void);
 

@@ -11,21 +11,26 @@
 #include "remote/connections/failure.h"
 #include "remote/connections/settle.h"
 #include "remote/statements/branch.h"
+#include "remote/transactions/commit_turn.h"
 #include "remote/transactions/locking_text.h"
 #include "remote/transactions/read_set.h"
 
-/* Size of all queries from which the set counts as large. */
+/* Size of all queries and lists from which the set counts as large. */
 #define MOST_BYTES (1024 * 1024)
 
 typedef struct Entry
 {
 	KlusterRead read;
 	KlusterRowSum in_snapshot;
+	List *lists; /* a KlusterRowList for each table; NIL: the query itself is compared */
 } Entry;
 
 /* In the memory of the transaction. */
 static List *entries = NIL;
 static Size bytes = 0;
+
+KlusterRowList *(*kluster_row_lister)(const KlusterRead *read, Oid relid) = NULL;
+bool (*kluster_row_list_checker)(const KlusterRowList *list) = NULL;
 
 bool
 kluster_add_read(const KlusterRead *read)
@@ -37,9 +42,10 @@ kluster_add_read(const KlusterRead *read)
 	if (last != NULL && last->read.shard == read->shard && strcmp(last->read.sql, read->sql) == 0)
 		return true;
 	caller = MemoryContextSwitchTo(TopTransactionContext);
-	entry = palloc(sizeof(Entry));
+	entry = palloc0(sizeof(Entry));
 	entry->read = *read;
 	entry->read.sql = pstrdup(read->sql);
+	entry->read.joined = OidIsValid(read->relid) ? list_make1_oid(read->relid) : list_copy(read->joined);
 	entries = lappend(entries, entry);
 	MemoryContextSwitchTo(caller);
 	bytes += strlen(read->sql);
@@ -128,68 +134,210 @@ is_awaited(KlusterConnection *connection)
 									   " WHERE BLOCKING_THREAD_ID = PS_CURRENT_THREAD_ID() LIMIT 1");
 }
 
-static KlusterProof
-prove(const Entry *entry)
+static KlusterConnection *
+locking_connection(const Entry *entry)
 {
 	KlusterConnection *connection = kluster_reach(KLUSTER_DATA, entry->read.shard);
-	KlusterRowSum newest;
 
 	kluster_activate(connection);
 	connection->has_read_locks = true;
-	if (!lock_at_once(connection, entry->read.sql, &newest))
-	{
-		if (is_awaited(connection))
-			return KLUSTER_GIVES_WAY;
-		newest = sum_of(connection, kluster_locking_query(entry->read.sql, " FOR SHARE"));
-	}
+	return connection;
+}
+
+/* False if the transaction must give way. */
+static bool
+lock_rows(const Entry *entry, const char *sql, KlusterRowSum *newest)
+{
+	KlusterConnection *connection = locking_connection(entry);
+
+	if (lock_at_once(connection, sql, newest))
+		return true;
+	if (is_awaited(connection))
+		return false;
+	*newest = sum_of(connection, kluster_locking_query(sql, " FOR SHARE"));
+	return true;
+}
+
+/* False if the snapshot is gone. */
+static bool
+read_snapshot(Entry *entry)
+{
+	KlusterConnection *connection = kluster_cached_connection(KLUSTER_DATA, entry->read.shard);
+
+	if (connection->has_snapshot && entry->lists == NIL)
+		entry->in_snapshot = sum_of(connection, entry->read.sql);
+	return connection->has_snapshot;
+}
+
+static KlusterProof
+compare_sums(const Entry *entry, KlusterRowSum newest)
+{
 	return newest.count == entry->in_snapshot.count && newest.sum == entry->in_snapshot.sum
 			   ? KLUSTER_PROVED
 			   : KLUSTER_OUTDATED;
 }
 
-static bool
-is_selected(const Entry *entry, KlusterReadFilter filter, const void *argument)
+static KlusterProof
+compare_lists(const Entry *entry, Oid relid)
 {
-	return filter == NULL || filter(&entry->read, argument);
+	ListCell *cell;
+
+	foreach(cell, entry->lists)
+		if ((!OidIsValid(relid) || ((KlusterRowList *) lfirst(cell))->relid == relid) &&
+			!kluster_row_list_checker(lfirst(cell)))
+			return KLUSTER_OUTDATED;
+	return KLUSTER_PROVED;
+}
+
+bool
+kluster_are_lists_current(Oid relid)
+{
+	ListCell *cell;
+
+	foreach(cell, entries)
+		if (compare_lists(lfirst(cell), relid) != KLUSTER_PROVED)
+			return false;
+	return true;
+}
+
+/* False if a table has no list. */
+static bool
+make_lists(Entry *entry)
+{
+	MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
+	List *lists = NIL;
+	const ListCell *cell;
+
+	foreach(cell, entry->read.joined)
+	{
+		KlusterRowList *list = kluster_row_lister(&entry->read, lfirst_oid(cell));
+
+		if (list == NULL)
+			break;
+		lists = lappend(lists, list);
+		bytes += sizeof(uint64) * list->count;
+	}
+	MemoryContextSwitchTo(caller);
+	if (list_length(lists) == list_length(entry->read.joined))
+		entry->lists = lists;
+	return entry->lists != NIL;
+}
+
+static KlusterProof
+prove_with_locks(const Entry *entry)
+{
+	KlusterRowSum newest;
+	ListCell *cell;
+
+	if (entry->lists == NIL)
+		return lock_rows(entry, entry->read.sql, &newest) ? compare_sums(entry, newest) : KLUSTER_GIVES_WAY;
+	foreach(cell, entry->lists)
+		if (!lock_rows(entry, ((KlusterRowList *) lfirst(cell))->sql, &newest))
+			return KLUSTER_GIVES_WAY;
+	return compare_lists(entry, InvalidOid);
+}
+
+static void
+free_entry(Entry *entry)
+{
+	ListCell *cell;
+
+	bytes -= strlen(entry->read.sql);
+	foreach(cell, entry->lists)
+	{
+		pfree(((KlusterRowList *) lfirst(cell))->sql);
+		pfree(((KlusterRowList *) lfirst(cell))->alias);
+	}
+	list_free_deep(entry->lists);
+	list_free(unconstify(List *, entry->read.joined));
+	pfree(unconstify(char *, entry->read.sql));
+	pfree(entry);
 }
 
 /* After a failure all reads stay, so that a transaction that catches the error cannot commit. */
 KlusterProof
-kluster_prove_reads(KlusterReadFilter filter, const void *argument, void (*between)(void))
+kluster_prove_reads(void (*between)(void))
+{
+	ListCell *cell;
+
+	foreach(cell, entries)
+		if (!read_snapshot(lfirst(cell)))
+			return KLUSTER_OUTDATED;
+	if (between != NULL)
+		between();
+	foreach(cell, entries)
+	{
+		KlusterProof proof = prove_with_locks(lfirst(cell));
+
+		if (proof != KLUSTER_PROVED)
+			return proof;
+	}
+	foreach(cell, entries)
+		free_entry(lfirst(cell));
+	list_free(entries);
+	kluster_forget_reads();
+	return KLUSTER_PROVED;
+}
+
+KlusterProof
+kluster_preserve_reads(KlusterReadFilter filter, const void *argument)
 {
 	ListCell *cell;
 
 	foreach(cell, entries)
 	{
 		Entry *entry = lfirst(cell);
-		KlusterConnection *connection = kluster_cached_connection(KLUSTER_DATA, entry->read.shard);
+		KlusterProof proof;
 
-		if (!is_selected(entry, filter, argument))
+		if (entry->lists != NIL || !filter(&entry->read, argument))
 			continue;
-		if (!connection->has_snapshot)
-			return KLUSTER_OUTDATED;
-		entry->in_snapshot = sum_of(connection, entry->read.sql);
+		if (bytes < MOST_BYTES && make_lists(entry))
+			proof = compare_lists(entry, InvalidOid);
+		else
+			proof = read_snapshot(entry) ? prove_with_locks(entry) : KLUSTER_OUTDATED;
+		if (proof != KLUSTER_PROVED)
+			return proof;
+		if (entry->lists != NIL)
+			continue;
+		entries = foreach_delete_current(entries, cell);
+		free_entry(entry);
 	}
-	if (between != NULL)
-		between();
+	return KLUSTER_PROVED;
+}
+
+/* Its lists are still to be compared. Adds its shard to `alone` if their rows cannot be locked now. */
+static KlusterProof
+lock_for_commit(Entry *entry, List **alone)
+{
+	KlusterRowSum newest;
+	ListCell *cell;
+
+	if (!read_snapshot(entry))
+		return KLUSTER_OUTDATED;
+	if (entry->lists == NIL && lock_at_once(locking_connection(entry), entry->read.sql, &newest))
+		return compare_sums(entry, newest);
+	if (entry->lists == NIL && !make_lists(entry))
+		return prove_with_locks(entry);
+	foreach(cell, entry->lists)
+		if (!list_member_oid(*alone, entry->read.shard) &&
+			!lock_at_once(locking_connection(entry), ((KlusterRowList *) lfirst(cell))->sql, &newest))
+			*alone = lappend_oid(*alone, entry->read.shard);
+	return KLUSTER_PROVED;
+}
+
+KlusterProof
+kluster_prove_for_commit(void)
+{
+	List *alone = NIL;
+	ListCell *cell;
+
 	foreach(cell, entries)
 	{
-		KlusterProof proof =
-			is_selected(lfirst(cell), filter, argument) ? prove(lfirst(cell)) : KLUSTER_PROVED;
+		KlusterProof proof = lock_for_commit(lfirst(cell), &alone);
 
 		if (proof != KLUSTER_PROVED)
 			return proof;
 	}
-	foreach(cell, entries)
-	{
-		Entry *entry = lfirst(cell);
-
-		if (!is_selected(entry, filter, argument))
-			continue;
-		entries = foreach_delete_current(entries, cell);
-		bytes -= strlen(entry->read.sql);
-		pfree(unconstify(char *, entry->read.sql));
-		pfree(entry);
-	}
-	return KLUSTER_PROVED;
+	kluster_take_commit_turns(alone);
+	return kluster_are_lists_current(InvalidOid) ? KLUSTER_PROVED : KLUSTER_OUTDATED;
 }

@@ -3,6 +3,9 @@
  *
  * The proof runs a query twice in the remote transaction: on the snapshot, and with FOR SHARE, which reads the newest rows
  * and keeps them as they are. Both see the transaction's own changes, so they differ only by the commits of others.
+ *
+ * Before the commit, or beside an open writer, these locks would make somebody wait. So the rows of the read are listed then, and the
+ * list is compared with the committed rows (commit_turn.h).
  */
 #ifndef KLUSTER_READ_SET_H
 #define KLUSTER_READ_SET_H
@@ -15,9 +18,24 @@ typedef struct KlusterRead
 {
 	uint32 shard;
 	const char *sql;
-	Oid relid;		 /* InvalidOid: it joins tables */
-	bool is_per_row; /* each row that matches gives one row of the result: no join, aggregate or limit */
+	Oid relid;			/* InvalidOid: it joins tables */
+	bool is_per_row;	/* each row that matches gives one row of the result: no join, aggregate or limit */
+	const List *joined; /* the tables of a join */
 } KlusterRead;
+
+/* The rows of other transactions that a read may have seen in one table. */
+typedef struct KlusterRowList
+{
+	Oid relid;
+	char *alias;
+	char *sql; /* finds them */
+	int count;
+	uint64 versions[FLEXIBLE_ARRAY_MEMBER]; /* sorted digests of their keys and stamps */
+} KlusterRowList;
+
+/* Those of read/locking/row_list.h. Set when the module is loaded. */
+extern KlusterRowList *(*kluster_row_lister)(const KlusterRead *read, Oid relid);
+extern bool (*kluster_row_list_checker)(const KlusterRowList *list);
 
 /* Selects reads for a proof. */
 typedef bool (*KlusterReadFilter)(const KlusterRead *read, const void *argument);
@@ -34,11 +52,19 @@ typedef enum KlusterProof
 } KlusterProof;
 
 /*
- * Locks the rows of the selected reads (NULL: all), and removes these from the set. `between` (may be NULL) is called when
- * the snapshots are not needed any more, before the first lock.
+ * Locks the rows of all reads, and empties the set. `between` (may be NULL) is called when the snapshots are not needed any more, before the
+ * first lock.
  */
-extern KlusterProof
-kluster_prove_reads(KlusterReadFilter filter, const void *argument, void (*between)(void));
+extern KlusterProof kluster_prove_reads(void (*between)(void));
+
+/* Before a change that would spoil the proof of the selected reads: lists their rows. It proves those that have too many. */
+extern KlusterProof kluster_preserve_reads(KlusterReadFilter filter, const void *argument);
+
+/* For the commit: proves all reads, and takes the turns. It waits for other writers only if a read has too many rows for a list. */
+extern KlusterProof kluster_prove_for_commit(void);
+
+/* Are the listed rows of the table still the committed ones? InvalidOid: of all tables. */
+extern bool kluster_are_lists_current(Oid relid);
 
 /* A digest of rows that does not depend on their order. */
 typedef struct KlusterRowSum
