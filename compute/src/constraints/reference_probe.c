@@ -156,9 +156,12 @@ kluster_add_to_probe(KlusterProbe *probe, const KlusterReference *reference, con
 	return is_added;
 }
 
-/* With equalities the shard can keep the statement prepared. */
+/*
+ * Without a list the shard can keep the statement prepared. `as_range`: for a row that equalities find, MySQL takes the locks of all
+ * subqueries while it plans, whether they are needed or not.
+ */
 static void
-append_rows(StringInfo sql, const Question *question, const KlusterKeyEnd *end)
+append_rows(StringInfo sql, const Question *question, const KlusterKeyEnd *end, bool as_range)
 {
 	int width = question->reference->key->count;
 	int count = list_length(question->literals);
@@ -167,7 +170,8 @@ append_rows(StringInfo sql, const Question *question, const KlusterKeyEnd *end)
 	if (count == width)
 	{
 		for (int i = 0; i < width; i++)
-			appendStringInfo(sql, "%s%s = %s", i == 0 ? "" : " AND ", end->columns[i],
+			appendStringInfo(sql, as_range ? "%1$s%2$s >= %3$s AND %2$s <= %3$s" : "%s%s = %s",
+							 i == 0 ? "" : " AND ", end->columns[i],
 							 (char *) list_nth(question->literals, i));
 		return;
 	}
@@ -194,13 +198,13 @@ append_question(StringInfo sql, const Question *question)
 	else if (question->reference->at_referenced)
 	{
 		appendStringInfoString(sql, "NOT EXISTS (SELECT 1");
-		append_rows(sql, question, end);
+		append_rows(sql, question, end, end->needs_entry);
 		appendStringInfoChar(sql, ')');
 	}
 	else
 	{
 		appendStringInfo(sql, "(SELECT %s(%s)", list_length(question->values) > 1 ? "SUM" : "", end->lock);
-		append_rows(sql, question, end);
+		append_rows(sql, question, end, end->needs_entry);
 		appendStringInfo(sql, ") <=> %d", list_length(question->values));
 		if (!end->has_key_lock && kluster_uses_snapshots())
 			kluster_note_key_share(question->shard);
@@ -332,7 +336,7 @@ kluster_lock_unique_entry(const KlusterReference *reference, const KlusterKeyRow
 	if (end != NULL && end->needs_entry)
 	{
 		initStringInfo(&sql);
-		append_rows(&sql, question, end);
+		append_rows(&sql, question, end, false);
 		has_stayed =
 			kluster_has_row(connection_for(probe, question), psprintf("SELECT 1%s FOR SHARE", sql.data));
 	}

@@ -28,6 +28,7 @@
 #include "read/locking/lock_plan.h"
 #include "read/relation.h"
 #include "read/shippable.h"
+#include "read/system_column.h"
 
 /* The columns of a table that the statement needs, as expressions. */
 static List *
@@ -56,7 +57,9 @@ needed_columns(PlannerInfo *root, const KlusterSelect *select, List *local, bool
 	}
 	table_close(relation, NoLock);
 	if (bms_is_member(SelfItemPointerAttributeNumber - FirstLowInvalidHeapAttributeNumber, used) &&
-		kluster_rel(rel)->table->row_column != NULL)
+		kluster_rel(rel)->table->row_column != NULL &&
+		(locks_later || get_plan_rowmark(root->rowMarks, rel->relid) == NULL ||
+		 kluster_names_ctid(root, rel->relid)))
 		columns =
 			lappend(columns, makeVar(rel->relid, SelfItemPointerAttributeNumber, TIDOID, -1, InvalidOid, 0));
 	for (AttrNumber stamp = KLUSTER_BIRTH_ATTRIBUTE;

@@ -15,6 +15,7 @@
 #include "base/compat.h"
 #include "read/expressions/risk.h"
 #include "read/expressions/subquery.h"
+#include "read/snapshot_rows.h"
 #include "read/statistics/estimate.h"
 #include "read/indexes/portion_plan.h"
 #include "read/relation.h"
@@ -479,4 +480,11 @@ kluster_get_paths(PlannerInfo *root, RelOptInfo *rel, Oid relation)
 	if (kluster_ships_pathkeys(root, rel, root->query_pathkeys))
 		add_scan_paths(root, rel, kluster_best_route(rel, rel->lateral_relids), root->query_pathkeys);
 	add_lookup_paths(root, rel);
+}
+
+bool
+kluster_locks_later(PlannerInfo *root, RelOptInfo *rel)
+{
+	return kluster_is_locked(root, rel->relids) &&
+		   kluster_has_row_keys(planner_rt_fetch(rel->relid, root)->relid);
 }

@@ -154,6 +154,9 @@ extern void kluster_cost(Path *path, double scanned, double delivered);
 /* Does the statement change or lock rows of the relation? */
 extern bool kluster_is_locked(PlannerInfo *root, Relids own);
 
+/* Are the rows of the table locked after the scan? One without keys cannot be found again, so its scan locks all rows that it reads. */
+extern bool kluster_locks_later(PlannerInfo *root, RelOptInfo *rel);
+
 /*
  * The limit that the shard applies. It is the first item in the fdw_private of a path, or NULL. A path that reads one table has its
  * route as the second (indexes/route.h).

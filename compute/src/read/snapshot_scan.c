@@ -59,6 +59,14 @@ for_newest_rows(const KlusterScan *scan, const char *plain)
 	kluster_end_finder(finder);
 	if (!is_complete)
 		return psprintf("%s%s", plain, clause);
+	/* One row answers a check. If the snapshot has one, the check need not wait for its updates. */
+	if (found != NIL && kluster_locks_only_keys(locker) && scan->node->ss.ps.qual == NULL &&
+		kluster_has_row(kluster_connection(rows.shard, KLUSTER_WRITE),
+						psprintf("SELECT 1 FROM %s WHERE %s AND IF(%s, %s, 0) LIMIT 1", rows.table,
+								 kluster_found_condition(locker, found, KLUSTER_WITH_BIRTH), rows.condition,
+								 kluster_entry_lock_text(locker, rows.alias, LCS_FORKEYSHARE,
+														 LockWaitBlock))))
+		clause = "";
 	return psprintf("SELECT /*+ %s */%s FROM %s WHERE %s AND (%s)%s", kluster_key_hint(&rows),
 					pnstrdup(plain + strlen("SELECT"),
 							 kluster_find_outside(plain, " FROM ") - plain - strlen("SELECT")),

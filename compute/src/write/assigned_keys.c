@@ -13,7 +13,7 @@
 #include "table/table_connection.h"
 #include "table/table_keys.h"
 #include "write/assigned_keys.h"
-#include "write/change_text.h"
+#include "write/sending/change_text.h"
 
 const char *
 kluster_keeping_keys(const KlusterAssignedKeys *keys, const char *sql)

@@ -9,7 +9,7 @@
 
 #include "postgres.h"
 
-#include "write/targets.h"
+#include "write/sending/targets.h"
 
 typedef struct KlusterAssignedKeys
 {

@@ -16,7 +16,7 @@
 #include "table/table_shape.h"
 #include "write/batch.h"
 #include "write/batch_text.h"
-#include "write/deferral.h"
+#include "write/sending/deferral.h"
 
 /* The copies of the rows also have the columns that are not written. */
 #define COPIED_BYTES (4 * KLUSTER_STATEMENT_BYTES)

@@ -24,7 +24,7 @@
 #include "table/keys/overflow.h"
 #include "table/table_keys.h"
 #include "write/changed_rows.h"
-#include "write/deferral.h"
+#include "write/sending/deferral.h"
 #include "write/direct_entry.h"
 #include "read/deparse.h"
 #include "write/inner_changes.h"
@@ -42,7 +42,7 @@
 #include "write/modify_state.h"
 #include "write/pending.h"
 #include "write/searched_change.h"
-#include "write/targets.h"
+#include "write/sending/targets.h"
 
 /* The items of fdw_private. */
 typedef enum DirectItem

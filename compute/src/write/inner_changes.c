@@ -12,7 +12,7 @@
 #include "read/row_digest.h"
 #include "remote/connection.h"
 #include "table/mirrors.h"
-#include "write/change_text.h"
+#include "write/sending/change_text.h"
 #include "write/changed_rows.h"
 #include "write/inner_changes.h"
 #include "write/stored_row.h"

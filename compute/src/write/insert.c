@@ -20,7 +20,7 @@
 #include "read/row_digest.h"
 #include "table/keys/key_form.h"
 #include "write/changed_rows.h"
-#include "write/deferral.h"
+#include "write/sending/deferral.h"
 #include "read/deparse.h"
 #include "read/system_column.h"
 #include "table/mirrors.h"

@@ -27,7 +27,7 @@
 #include "table/table_shape.h"
 #include "write/batch.h"
 #include "write/changed_rows.h"
-#include "write/deferral.h"
+#include "write/sending/deferral.h"
 #include "read/joins/explain_work.h"
 #include "read/deparse.h"
 #include "write/inner_changes.h"
@@ -42,7 +42,7 @@
 #include "read/system_column.h"
 #include "base/settings.h"
 #include "write/stored_row.h"
-#include "write/targets.h"
+#include "write/sending/targets.h"
 #include "write/transition.h"
 
 static List *

@@ -11,7 +11,7 @@
 
 #include "table/options.h"
 #include "read/row_identity.h"
-#include "write/targets.h"
+#include "write/sending/targets.h"
 #include "constraints/written_keys.h"
 #include "types/value.h"
 #include "write/row_set.h"

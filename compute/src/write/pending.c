@@ -19,7 +19,7 @@
 #include "read/scan.h"
 #include "remote/connections/level.h"
 #include "write/changed_rows.h"
-#include "write/deferral.h"
+#include "write/sending/deferral.h"
 #include "write/drawn_values.h"
 #include "write/modify.h"
 #include "write/modify_state.h"

@@ -18,8 +18,8 @@
 #include "table/layer.h"
 #include "table/mirrors.h"
 #include "table/table_shape.h"
-#include "write/change_text.h"
-#include "write/deferral.h"
+#include "write/sending/change_text.h"
+#include "write/sending/deferral.h"
 #include "write/searched_change.h"
 
 /* In bytes. A longer condition, such as a list of keys, is only sent again for rows that have changed. */

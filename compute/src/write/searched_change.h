@@ -10,7 +10,7 @@
 
 #include "read/locking/locker.h"
 #include "write/assigned_keys.h"
-#include "write/targets.h"
+#include "write/sending/targets.h"
 
 typedef struct KlusterSearchedChange
 {

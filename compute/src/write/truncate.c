@@ -19,7 +19,7 @@
 #include "base/quote.h"
 #include "table/mirrors.h"
 #include "table/shape_text.h"
-#include "write/targets.h"
+#include "write/sending/targets.h"
 #include "write/truncate.h"
 
 /* Maximum number of repetitions while other sessions insert rows. */

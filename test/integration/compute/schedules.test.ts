@@ -2,7 +2,7 @@ import { beforeAll, expect, it } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { seedsOf } from '../../support/lifetime/seeds.ts';
 import { compareSchedules } from '../../support/schedules/compare.ts';
-import { openTrack, runAllRaces } from '../../support/schedules/races.ts';
+import { openTrack, raceOfNumbers, runAllRaces } from '../../support/schedules/races.ts';
 import { Stage } from '../../support/schedules/stage.ts';
 import { startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
 
@@ -31,4 +31,5 @@ it('has no orphan, duplicate, lost update or deadlock after races', async () => 
     action: 'no action',
   });
   await runAllRaces(track, { level: 'read committed', rounds: 15 });
+  await raceOfNumbers(track, 10);
 });

@@ -83,3 +83,73 @@ insert into p select g, g from generate_series(1, 9) g; insert into c select id,
 update p set id = id - 1
 update p set id = 100 - id, code = nullif(code, '5') || 'x'
 table c; table d; table e
+
+-- case: withdrawn-value-in-snapshot
+create table p (id int primary key); create table c (id int primary key, p int references p initially deferred); insert into p values (1), (2)
+begin isolation level repeatable read; insert into c values (1, 2); update c set p = 1
+B: delete from p where id = 2
+commit
+table c
+
+-- case: withdrawn-value-waits-at-commit
+create table p (id int primary key); create table c (id int primary key, p int references p initially deferred); insert into p values (1), (2)
+B: begin; select * from p where id = 2 for update
+begin; insert into c values (1, 2); delete from c
+commit -- at once
+B: commit
+
+-- case: append-only-child
+create table p (id int primary key); create table c (id int primary key, p int references p); insert into p values (1)
+revoke update, delete on c from current_user
+insert into c values (1, 1)
+insert into c values (1, 9) on conflict do nothing
+insert into c values (2, 9)
+
+-- case: probe-before-collected-delete
+create table p (id int primary key); create table c (p int references p on delete cascade initially deferred); insert into p values (1)
+create function f() returns int language plpgsql as $$ begin set constraints all immediate; return 1; end $$
+begin; insert into c values (1); delete from c
+delete from p returning f()
+insert into c values (1)
+commit
+select (select count(*) from p), (select count(*) from c)
+
+-- case: riding-lock-after-ddl
+K: set kluster.default_shard = 1
+create table p (id int primary key) partition by range (id); create table p1 partition of p default; create table c (p int references p); insert into p values (1)
+begin; insert into c values (1); alter table c add n int
+B: delete from p
+insert into c values (1, 1)
+commit
+table c
+
+-- case: probe-becomes-exclusive-table-lock
+K: set kluster.default_shard = 1
+create table p (id int primary key); create table c (p int references p); create table d (p int references p); insert into p values (1), (2)
+begin; insert into c select 1 from generate_series(1, 200); alter table c add n int
+B: insert into d values (2) -- at once
+commit
+
+-- case: replaced-parent
+create table p (id int primary key); create table c (p int references p); insert into p values (1)
+begin; delete from p; insert into p values (1)
+B: insert into c values (1)
+commit
+table c
+
+-- case: early-trigger-makes-parent
+create table p (id int primary key); create table c (p int references p)
+create function f() returns trigger language plpgsql as $$ begin insert into p values (new.p) on conflict do nothing; return null; end $$
+create trigger "AddParent" after insert or update on c for each row execute function f()
+insert into p values (1); insert into c values (1)
+update c set p = 2
+insert into c values (3)
+table c
+
+-- case: trigger-of-first-row-makes-next-parent
+create table p (id int primary key); create table c (p int references p); insert into p values (1)
+create function f() returns trigger language plpgsql as $$ begin insert into p values (new.p + 1); return null; end $$
+create trigger t after insert on c for each row execute function f()
+insert into c values (1), (2)
+table p
+

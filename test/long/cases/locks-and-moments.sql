@@ -149,3 +149,43 @@ B: begin; update t set n = 2 where k = 'c'; delete from t where k = 'a'; commit
 update t set n = 3 where k = 'a' -- at once
 commit
 B: select * from t full join c using (k)
+
+-- case: own-and-other-key-sharer
+create table p (id int primary key, n int); insert into p values (2, 0), (4, 0)
+B: begin; select * from p where id = 4 for key share
+begin; select * from p where id = 2 for key share
+B: update p set id = id + 10
+commit
+B: commit
+table p
+
+-- case: key-share-after-an-update-under-the-strongest-lock
+create table p (id int primary key, n int); insert into p values (1, 0), (2, 0), (3, 0)
+begin; select from p where id = 2 for update; update p set n = 1 where id >= 2
+B: select * from p order by id for key share
+commit
+begin; select from p where id = 2 for update; update p set n = 2 where id = 2
+B: begin isolation level repeatable read; select * from p for key share
+commit
+B: rollback
+
+-- case: check-fails-before-the-wait
+create table t (id int primary key, n int check (n >= 0)); insert into t values (1, 0)
+begin; update t set n = 5
+B: update t set n = n - 1 where id = 1 -- at once
+commit
+table t
+
+-- case: recheck-beside-partitions-without-keys
+create table p (id int) partition by range (id); create table p1 partition of p default; create table c (id int, n int); insert into p values (1); insert into c values (1, 0)
+begin; update c set n = 1
+B: update c set n = n + 1 from p where p.id = c.id
+commit
+table c
+
+-- case: search-for-children-in-a-snapshot-passes-their-updates
+create table p (id int primary key); create table c (id int primary key, p int references p, n int); insert into p values (1); insert into c values (1, 1, 0)
+begin; update c set n = 1
+B: begin isolation level repeatable read; delete from p -- at once
+B: rollback
+commit

@@ -1,6 +1,13 @@
 import { beforeAll, describe, it } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
-import { levels, openTrack, placements, raceForOrphans, runAllRaces } from '../../support/schedules/races.ts';
+import {
+  levels,
+  openTrack,
+  placements,
+  raceForOrphans,
+  raceOfNumbers,
+  runAllRaces,
+} from '../../support/schedules/races.ts';
 import { startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
 
 const port = 29_835;
@@ -18,6 +25,7 @@ describe.for(placements)('%s', { timeout: 360_000 + 2000 * rounds }, (placement)
     it('has no orphan, duplicate, lost update or needless failure', async () => {
       const track = await openTrack(nodes, { placement, key, action: 'no action' });
       for (const level of levels) await runAllRaces(track, { level, rounds });
+      await raceOfNumbers(track, Math.ceil(rounds / 4));
     });
 
     it('has no orphan after cascades', async () => {

@@ -84,11 +84,6 @@ const knownKinds: Readonly<Record<string, (symptom: Symptom) => boolean>> = {
   'more 40001 in SERIALIZABLE': ({ own, cluster }) => isSerializable(own) && cluster.text === 'ERROR 40001',
   'locks are kept after a rollback to a savepoint': (symptom) =>
     meetsLock(symptom) && symptom.others.some(hasUndone),
-  'SERIALIZABLE waits for the locks with which it checks its reads': (symptom) =>
-    meetsLock(symptom) &&
-    [symptom.own, ...symptom.others].some(
-      (one) => isSerializable(one) && has(one, /^(?:insert|update|delete)/),
-    ),
   'SERIALIZABLE fails earlier or only on PostgreSQL': ({ postgres }) =>
     postgres.message?.includes('read/write dependencies') === true,
   'a duplicate key fails at once on one side, and waits on the other': ({ postgres, cluster }) =>
@@ -101,10 +96,6 @@ const knownKinds: Readonly<Record<string, (symptom: Symptom) => boolean>> = {
     symptom.others.some((other) => other.at(-1)?.answer === waits),
   'a reused primary key hides the row of the snapshot': (symptom) =>
     symptom.cluster.text !== waits && hasReusedKey(symptom),
-  'PostgreSQL checks a policy before it locks the row': ({ expected, postgres, cluster }) =>
-    [...expected.answers.values()].some(({ text }) => text === 'ERROR 42501') &&
-    (cluster.text === 'ERROR 40P01' ||
-      (postgres.text === 'ERROR 42501' && [waits, 'ERROR 40001'].includes(cluster.text))),
   'PostgreSQL waits for the newer version of a row in spite of NOWAIT or SKIP LOCKED': ({
     statement,
     postgres,

@@ -24,7 +24,7 @@ export interface Track extends Course {
 }
 
 export interface Heat {
-  readonly level: (typeof levels)[number];
+  readonly level: (typeof levels)[number] | 'serializable';
   readonly rounds: number;
 }
 
@@ -186,6 +186,32 @@ async function raceOfCounters(track: Track, heat: Heat, lockers: number): Promis
   expect
     .soft({ children, sum, ...failures.counts }, labelOf(`counters with ${lockers} lockers`, heat))
     .toEqual({ children: counted, sum: counted });
+}
+
+/** Each transaction stores the next number after all that it sees, in a row of its own. In a serial order no number repeats. */
+export async function raceOfNumbers(track: Track, rounds: number): Promise<void> {
+  const heat = { level: 'serializable', rounds } as const;
+  await prepare(track, heat, 8);
+  // After repeated failures a transaction locks what it reads.
+  const failures = new Failures(heat, '40P01');
+  const highest = [
+    'max(n) FROM parent',
+    'max(n) FROM (SELECT n FROM parent OFFSET 0) every',
+    'n FROM parent ORDER BY n DESC LIMIT 1',
+  ];
+  let counted = 0;
+  await freely(track, heat, async (session, index, round) => {
+    await sleep(below(40));
+    const update = `UPDATE parent SET n = 1 + (SELECT ${highest[below(3)]}) WHERE id = ${index}`;
+    const rows = await failures.run(
+      session,
+      `${update}; INSERT INTO child VALUES (${8 * round + index}, ${index})`,
+    );
+    counted += rows ?? 0;
+  });
+  const last = await numberOf(track, 'SELECT max(n) FROM parent');
+  expect.soft({ last, ...failures.counts }, labelOf('numbers', heat)).toEqual({ last: counted });
+  expect.soft(counted).toBeGreaterThan(0);
 }
 
 export async function runAllRaces(track: Track, heat: Heat): Promise<void> {

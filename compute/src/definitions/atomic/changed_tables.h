@@ -10,7 +10,7 @@
 
 #include "definitions/atomic/shard_tables.h"
 #include "remote/connections/footprint.h"
-#include "write/change_text.h"
+#include "write/sending/change_text.h"
 
 typedef struct KlusterChangedTable
 {

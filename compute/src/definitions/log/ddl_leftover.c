@@ -12,6 +12,7 @@
 #include "definitions/log/ddl_store.h"
 #include "definitions/log/ddl_turn.h"
 #include "definitions/log/ddl_undo.h"
+#include "definitions/replay/concurrent_ddl.h"
 #include "remote/statements/contention.h"
 
 /* Between two looks for intents that are left behind. */

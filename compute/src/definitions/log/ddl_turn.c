@@ -123,11 +123,3 @@ kluster_await_others(uint64 id)
 		(void) WaitLatch(MyLatch, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, pause, PG_WAIT_EXTENSION);
 	}
 }
-
-void
-kluster_fail_for_concurrent_ddl(const char *detail)
-{
-	ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-					errmsg("could not serialize access due to concurrent DDL"),
-					errdetail_internal("%s", detail), errhint("Run the transaction again.")));
-}

@@ -33,7 +33,4 @@ extern uint64 kluster_catch_up(void);
 /* Waits until the other compute nodes have applied an entry, so that e.g. an INSERT there finds the new table. */
 extern void kluster_await_others(uint64 id);
 
-/* Raises 40001. */
-extern void kluster_fail_for_concurrent_ddl(const char *detail);
-
 #endif

@@ -16,7 +16,7 @@
 #include "utils/fmgroids.h"
 #include "utils/rel.h"
 
-#include "definitions/log/ddl_turn.h"
+#include "definitions/replay/concurrent_ddl.h"
 #include "definitions/replay/generated_names.h"
 
 /* A name of this length with multibyte characters may have lost letters for its number. It keeps more than a third of them at its beginning. */

@@ -31,6 +31,7 @@
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_turn.h"
 #include "definitions/log/ddl_work.h"
+#include "definitions/replay/concurrent_ddl.h"
 #include "definitions/statements/ddl_dependencies.h"
 
 /* Of ObjectAddress, in `context`; that is NULL outside of a statement. */

@@ -15,8 +15,9 @@
 
 #include "read/expressions/expression_effects.h"
 #include "read/expressions/risk.h"
-#include "read/locking/lock_plan.h"
 #include "read/shippable.h"
+
+bool kluster_plans_cursor = false;
 
 typedef struct Survey
 {

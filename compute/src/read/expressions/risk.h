@@ -36,4 +36,7 @@ extern bool kluster_would_delay_cursor(PlannerInfo *root, Relids own, Expr *cond
 /* May the values of a condition be computed before it is known whether a row needs them? */
 extern bool kluster_may_compute_early(PlannerInfo *root, Relids own, Expr *condition);
 
+/* True while the query of a cursor or of a loop of PL/pgSQL is planned. */
+extern bool kluster_plans_cursor;
+
 #endif

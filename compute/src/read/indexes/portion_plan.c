@@ -15,10 +15,10 @@
 #include "utils/lsyscache.h"
 
 #include "base/compat.h"
+#include "read/expressions/risk.h"
 #include "read/indexes/null_order.h"
 #include "read/indexes/portion_plan.h"
 #include "read/indexes/portions.h"
-#include "read/locking/lock_plan.h"
 #include "read/shippable.h"
 #include "read/snapshot_rows.h"
 

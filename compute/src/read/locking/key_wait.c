@@ -48,29 +48,22 @@ touch(const KeyWait *wait, const char *hint, const char *index, const char *clau
 }
 
 static bool
-is_refused(KlusterConnection *connection)
-{
-	return kluster_error_code(connection) == KLUSTER_ER_LOCK_NOWAIT;
-}
-
-static bool
 is_free(const KeyWait *wait, KlusterConnection *connection, const char *index, LockClauseStrength strength)
 {
 	return kluster_execute_unless(connection,
 								  touch(wait, "", index, kluster_lock_clause(strength, LockWaitError)), NULL,
-								  is_refused);
+								  kluster_is_lock_refused);
 }
 
 /* The holder of FOR UPDATE is awaited at the row, in InnoDB's order. With a snapshot the transaction would keep the locks of these tests. */
 static bool
-has_sharers(const KeyWait *wait, KlusterConnection *own)
+may_have_sharers(const KeyWait *wait, KlusterConnection *own)
 {
 	KlusterConnection *asking = kluster_uses_snapshots() ? kluster_ddl_connection(wait->locker->shard) : own;
 
 	return !is_free(wait, asking, KLUSTER_KEY_LOCK, LCS_FORUPDATE) &&
 		   (is_free(wait, asking, KLUSTER_KEY_LOCK, LCS_FORSHARE) ||
-			is_free(wait, asking, "PRIMARY", LCS_FORSHARE)) &&
-		   (asking == own || !is_free(wait, own, KLUSTER_KEY_LOCK, LCS_FORUPDATE));
+			is_free(wait, asking, "PRIMARY", LCS_FORSHARE));
 }
 
 /* InnoDB can also choose the waiting connection as the victim of a deadlock. */
@@ -83,7 +76,7 @@ is_withdrawn(KlusterConnection *connection)
 
 /* Until the lock is granted. The transaction itself can be the last sharer, which only it can tell. */
 static void
-wait_in_turns(const KeyWait *wait, KlusterConnection *own, KlusterConnection *waiter, const char *branch)
+wait_in_turns(const KeyWait *wait, KlusterConnection *own, KlusterConnection *waiter)
 {
 	for (int turn = FIRST_TURN;; turn = Min(2 * turn, LONGEST_TURN))
 	{
@@ -91,12 +84,8 @@ wait_in_turns(const KeyWait *wait, KlusterConnection *own, KlusterConnection *wa
 								kluster_lock_clause(wait->strength, LockWaitBlock));
 
 		if (kluster_execute_unless(waiter, sql, NULL, is_withdrawn) ||
-			kluster_error_code(waiter) == ER_LOCK_DEADLOCK)
-			return;
-		/* Gives back those of the locks that it has got. */
-		kluster_execute(waiter, psprintf("XA END %s; XA ROLLBACK %s; XA START %s", branch, branch, branch),
-						NULL);
-		if (wait->strength == LCS_FORUPDATE && is_free(wait, own, wait->index, wait->strength))
+			kluster_error_code(waiter) == ER_LOCK_DEADLOCK ||
+			(wait->strength == LCS_FORUPDATE && is_free(wait, own, wait->index, wait->strength)))
 			return;
 		if (GetCurrentTimestamp() >= TimestampTzPlusMilliseconds(wait->since, wait->patience))
 			ereport(ERROR,
@@ -120,7 +109,7 @@ wait_aside(KeyWait *wait, KlusterConnection *own)
 	{
 		kluster_execute(waiter, psprintf("XA START %s", branch), NULL);
 		waiter->waits_since = wait->since;
-		wait_in_turns(wait, own, waiter, branch);
+		wait_in_turns(wait, own, waiter);
 		/* The first statement fails after a deadlock. */
 		(void) kluster_try_execute(waiter, psprintf("XA END %s", branch), 0);
 		has_ended =
@@ -135,7 +124,7 @@ wait_aside(KeyWait *wait, KlusterConnection *own)
 	PG_END_TRY();
 }
 
-void
+bool
 kluster_await_key_sharers(const KlusterRowLocker *locker, const List *rows)
 {
 	KlusterConnection *own = kluster_connection(locker->shard, KLUSTER_WRITE);
@@ -143,16 +132,20 @@ kluster_await_key_sharers(const KlusterRowLocker *locker, const List *rows)
 					kluster_found_condition(locker, rows, KLUSTER_WITH_BIRTH | KLUSTER_AS_RANGE),
 					GetCurrentTimestamp()};
 
-	for (int overtakings = 0; has_sharers(&wait, own); overtakings++)
+	if (list_length(rows) > 1)
+		return !may_have_sharers(&wait, own);
+	for (int overtakings = 0; may_have_sharers(&wait, own); overtakings++)
 	{
+		if (kluster_uses_snapshots() && is_free(&wait, own, KLUSTER_KEY_LOCK, LCS_FORUPDATE))
+			break;
 		if (overtakings == MOST_OVERTAKINGS)
 		{
 			kluster_execute(own, touch(&wait, "", KLUSTER_KEY_LOCK, " FOR UPDATE"), NULL);
-			return;
+			break;
 		}
-
 		wait_aside(&wait, own);
 	}
+	return true;
 }
 
 void

@@ -9,8 +9,10 @@
 /*
  * Returns when no other transaction has FOR KEY SHARE on the KlusterFoundRows. Those may still update a row, so FOR UPDATE must not hold it meanwhile. Nor may it
  * get the entry first, because the holder of the row may still delete it.
+ *
+ * It waits only for a single row, and returns false for several: the wait could end at one that this transaction shares.
  */
-extern void kluster_await_key_sharers(const KlusterRowLocker *locker, const List *rows);
+extern bool kluster_await_key_sharers(const KlusterRowLocker *locker, const List *rows);
 
 /* For rows that other transactions have changed: returns when these have ended. */
 extern void kluster_await_writers(const KlusterRowLocker *locker, const List *rows);

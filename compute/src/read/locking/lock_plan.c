@@ -7,14 +7,13 @@
 #include "parser/parsetree.h"
 
 #include "read/calls.h"
+#include "read/expressions/risk.h"
 #include "read/indexes/index_use.h"
 #include "read/locking/lock_plan.h"
 #include "read/locking/lock_text.h"
 #include "read/snapshot_rows.h"
 #include "read/system_column.h"
 #include "table/table_shape.h"
-
-bool kluster_plans_cursor = false;
 
 static Oid
 table_of(PlannerInfo *root, const RelOptInfo *rel)
@@ -33,12 +32,6 @@ mark_of(PlannerInfo *root, const RelOptInfo *rel)
 	return (PlanRowMark){.strength =
 							 root->parse->commandType == CMD_DELETE ? LCS_FORUPDATE : LCS_FORNOKEYUPDATE,
 						 .waitPolicy = LockWaitBlock};
-}
-
-bool
-kluster_locks_later(PlannerInfo *root, RelOptInfo *rel)
-{
-	return kluster_is_locked(root, rel->relids) && kluster_has_row_keys(table_of(root, rel));
 }
 
 const char *

@@ -39,13 +39,7 @@ typedef enum KlusterLockFlag
 		512 /* the statement can change rows between the scan and their turn, and then skips them */
 } KlusterLockFlag;
 
-/* True while the query of a cursor or of a loop of PL/pgSQL is planned. */
-extern bool kluster_plans_cursor;
-
-/* Are the rows of the table locked after the scan? One without keys cannot be found again, so its scan locks all rows that it reads. */
-extern bool kluster_locks_later(PlannerInfo *root, RelOptInfo *rel);
-
-/* For such a scan; NULL for others. */
+/* For a scan that locks all rows that it reads (kluster_locks_later()); NULL for others. */
 extern const char *kluster_scan_lock_clause(PlannerInfo *root, RelOptInfo *rel);
 
 /* Adds the columns that are needed to find a row again, and to check it. Like pull_varattnos(). */

@@ -112,12 +112,6 @@ kluster_list_rows(const KlusterRead *read, Oid relid)
 	return list;
 }
 
-static bool
-is_locked(KlusterConnection *connection)
-{
-	return kluster_error_code(connection) == KLUSTER_ER_LOCK_NOWAIT;
-}
-
 /* Has this transaction changed or deleted these committed rows? Then they were in its snapshot. */
 static bool
 are_own(const KlusterRowLocker *locker, const List *rows)
@@ -131,7 +125,7 @@ are_own(const KlusterRowLocker *locker, const List *rows)
 						 " <> %u FOR SHARE NOWAIT",
 						 locker->name, kluster_found_condition(locker, rows, KLUSTER_BY_KEY),
 						 kluster_own_version()),
-				NULL, is_locked) &&
+				NULL, kluster_is_lock_refused) &&
 			connection->truths == 1);
 }
 

@@ -8,10 +8,12 @@
 #include "read/locking/follow.h"
 #include "read/locking/key_wait.h"
 #include "read/locking/lock_text.h"
+#include "read/locking/stamps.h"
 #include "read/row_digest.h"
 #include "read/snapshot_rows.h"
 #include "remote/connections/state.h"
 #include "remote/statements/metadata.h"
+#include "remote/statements/statement.h"
 #include "remote/transactions/isolation.h"
 #include "remote/transactions/transaction.h"
 #include "table/table_connection.h"
@@ -50,7 +52,7 @@ entry_text(const Request *request)
 	const char *text;
 
 	if (kluster_locks_only_keys(locker))
-		return kluster_entry_lock_text(locker, locker->alias, LCS_FORKEYSHARE, locker->policy);
+		return kluster_entry_lock_text(locker, locker->alias, LCS_FORKEYSHARE, request->policy);
 	if (request->exclusive == NIL)
 		return "1";
 	text = kluster_entry_lock_text(locker, locker->alias, LCS_FORUPDATE,
@@ -208,6 +210,13 @@ locks_at_once(Request request, KlusterConnection *connection)
 }
 
 static void
+in_halves(void (*lock)(KlusterRowLocker *, const List *), KlusterRowLocker *locker, const List *rows)
+{
+	lock(locker, list_truncate(list_copy(rows), list_length(rows) / 2));
+	lock(locker, list_copy_tail(rows, list_length(rows) / 2));
+}
+
+static void
 lock_by_keys(KlusterRowLocker *locker, const List *rows)
 {
 	Request request = {locker, rows, locker->policy};
@@ -227,8 +236,13 @@ lock_by_keys(KlusterRowLocker *locker, const List *rows)
 			may_wait_for_entry && is_first && !IsolationUsesXactSnapshot() && retreats < MOST_RETREATS;
 		if (may_wait_for_entry && !is_first && locks_at_once(request, connection))
 			return;
-		if (may_wait_for_entry && (!request.may_retreat || retreats > 0))
-			kluster_await_key_sharers(locker, request.exclusive);
+		if (may_wait_for_entry && (!request.may_retreat || retreats > 0) &&
+			!kluster_await_key_sharers(locker, request.exclusive))
+		{
+			connection->holds_locks = !is_first;
+			in_halves(lock_by_keys, locker, rows);
+			return;
+		}
 		if (send_request(&request, connection) || !request.may_retreat)
 			return;
 		kluster_discard_branch(connection);
@@ -284,6 +298,37 @@ vanished_rows(const KlusterRowLocker *locker, const List *missed)
 	return vanished;
 }
 
+/*
+ * FOR KEY SHARE waits only for FOR UPDATE, under which any update counts as a change of the key. The request that waits has read the
+ * rows before.
+ */
+static void
+share_keys(KlusterRowLocker *locker, const List *rows)
+{
+	KlusterConnection *connection = kluster_connection_for(locker->relid, locker->shard, KLUSTER_WRITE);
+	Request request = {locker, rows, LockWaitError};
+	KlusterFoundRow *row = linitial(rows);
+	TransactionId version = row->version;
+	bool is_free = kluster_execute_unless(connection, text_of(&request), NULL, kluster_is_lock_refused);
+
+	if (!is_free && list_length(rows) > 1)
+	{
+		in_halves(share_keys, locker, rows);
+		return;
+	}
+	request.policy = LockWaitBlock;
+	(void) send_request(&request, connection);
+	if (is_free || row->outcome == KLUSTER_MISSED || version == kluster_own_version() ||
+		kluster_has_row(kluster_uses_snapshots() ? kluster_ddl_connection(locker->shard) : connection,
+						psprintf("SELECT 1 FROM %s WHERE %s AND " KLUSTER_ROW_VERSION " = %u", locker->name,
+								 kluster_found_condition(locker, rows, KLUSTER_BY_KEY), version)))
+		return;
+	if (kluster_uses_snapshots())
+		kluster_raise_concurrent_update();
+	row->has_changed = true;
+	(void) send_request(&request, connection);
+}
+
 static void
 lock_and_follow(KlusterRowLocker *locker, const List *rows)
 {
@@ -295,7 +340,10 @@ lock_and_follow(KlusterRowLocker *locker, const List *rows)
 	{
 		if (moves == MOST_MOVES)
 			kluster_raise_concurrent_update();
-		lock_by_keys(locker, rows);
+		if (kluster_locks_only_keys(locker) && locker->policy == LockWaitBlock)
+			share_keys(locker, rows);
+		else
+			lock_by_keys(locker, rows);
 		rows = with_outcome(rows, KLUSTER_MISSED, KLUSTER_LOCKED_ROWS);
 		kluster_missed_rows += list_length(rows);
 		if (rows != NIL && kluster_uses_snapshots())

@@ -98,6 +98,12 @@ kluster_execute_unless(KlusterConnection *connection, const char *sql, uint64 *a
 }
 
 bool
+kluster_is_lock_refused(KlusterConnection *connection)
+{
+	return kluster_error_code(connection) == KLUSTER_ER_LOCK_NOWAIT;
+}
+
+bool
 kluster_execute_and_ask(KlusterConnection *connection, const char *sql, const char *query, uint64 *affected,
 						bool (*is_expected)(KlusterConnection *))
 {

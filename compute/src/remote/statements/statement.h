@@ -13,7 +13,10 @@
 extern bool kluster_execute_unless(KlusterConnection *connection, const char *sql, uint64 *affected,
 								   bool (*is_expected)(KlusterConnection *));
 
-/* The same for a text that footprint.h cannot read. `effect`: a single statement that would change the same rows. */
+/* For `is_expected`: NOWAIT has met a lock. */
+extern bool kluster_is_lock_refused(KlusterConnection *connection);
+
+/* Like kluster_execute_unless(), for a text that footprint.h cannot read. `effect`: a single statement that would change the same rows. */
 extern bool kluster_execute_as(KlusterConnection *connection, const char *sql, const char *effect,
 							   uint64 *affected, bool (*is_expected)(KlusterConnection *));
 

@@ -36,10 +36,9 @@
 	" STRAIGHT_JOIN performance_schema.events_transactions_current t ON t.THREAD_ID = l.THREAD_ID"          \
 	" WHERE l.LOCK_TYPE = 'TABLE' AND t.STATE = 'ACTIVE' AND t.XID_GTRID IS NOT NULL"
 
-#define WAITING_BRANCHES                                                                                                           \
-	SELECT_IN_TIME                                                                                                                 \
-		"1, 1 FROM performance_schema.events_transactions_current WHERE STATE = 'ACTIVE' AND XID_BQUAL = '" KLUSTER_WAITING_BRANCH \
-		"'"
+#define WAITING_BRANCHES                                                      \
+	SELECT_IN_TIME "1, 1 FROM performance_schema.events_transactions_current" \
+				   " WHERE STATE = 'ACTIVE' AND XID_BQUAL = '" KLUSTER_WAITING_BRANCH "'"
 
 /* A row of one of these statements. */
 typedef struct Pair

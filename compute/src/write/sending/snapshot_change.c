@@ -11,8 +11,8 @@
 #include "table/mirrors.h"
 #include "table/options.h"
 #include "table/table_shape.h"
-#include "write/change_text.h"
-#include "write/snapshot_change.h"
+#include "write/sending/change_text.h"
+#include "write/sending/snapshot_change.h"
 
 bool
 kluster_changes_snapshot(const KlusterChange *change)

@@ -13,7 +13,7 @@
 #include "utils/memutils.h"
 #include "utils/tuplestore.h"
 
-#include "write/deferral.h"
+#include "write/sending/deferral.h"
 
 /* The stored fields of a change. */
 typedef enum Field

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
-import { startComputeNode, type ComputeNode } from '../support/compute-node.ts';
-import { preloadVariable } from '../support/sanitizer.ts';
+import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { preloadVariable } from '../../support/sanitizer.ts';
 
 /** The memory of a join between shards follows `work_mem`, not the number of rows or of partitions. */
 

@@ -6,7 +6,7 @@
 #include "lib/stringinfo.h"
 
 #include "base/quote.h"
-#include "write/change_text.h"
+#include "write/sending/change_text.h"
 
 #define DELETE_FROM "DELETE FROM "
 #define UPDATE "UPDATE "

@@ -1,8 +1,8 @@
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { rowsAt } from '../support/second-compute-node.ts';
-import { startServerPair, type ServerPair } from '../support/server-pair.ts';
-import { typedReferenceAreas } from '../support/sql/typed-reference-areas.ts';
-import { rarerKeyAreas } from '../support/sql/unique-key-areas.ts';
+import { rowsAt } from '../../support/second-compute-node.ts';
+import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
+import { typedReferenceAreas } from '../../support/sql/typed-reference-areas.ts';
+import { rarerKeyAreas } from '../../support/sql/unique-key-areas.ts';
 
 /** Unique and foreign keys whose columns a shard cannot compare or index. */
 

@@ -25,8 +25,8 @@
 #include "base/quote.h"
 #include "remote/statements/statement.h"
 #include "remote/transactions/isolation.h"
-#include "write/snapshot_change.h"
-#include "write/targets.h"
+#include "write/sending/snapshot_change.h"
+#include "write/sending/targets.h"
 #include "constraints/violation.h"
 
 /*
@@ -393,8 +393,7 @@ kluster_change(const KlusterChange *change)
 static bool
 is_locked(KlusterConnection *connection)
 {
-	return kluster_error_code(connection) == KLUSTER_ER_LOCK_NOWAIT ||
-		   kluster_error_code(connection) == ER_DATA_OUT_OF_RANGE;
+	return kluster_is_lock_refused(connection) || kluster_error_code(connection) == ER_DATA_OUT_OF_RANGE;
 }
 
 bool

@@ -1,11 +1,11 @@
 import { DatabaseError, type Client } from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { JsonObject } from '../../src/core/json.ts';
-import { CatalogProbe } from '../support/catalog/catalog-probe.ts';
-import { TestInstallation } from '../support/installation.ts';
-import { columnTypes, commonObjects } from '../support/lifetime/column-types.ts';
-import { connect } from '../support/lifetime/twins.ts';
-import { scratchDirectory } from '../support/scratch.ts';
+import type { JsonObject } from '../../../src/core/json.ts';
+import { CatalogProbe } from '../../support/catalog/catalog-probe.ts';
+import { TestInstallation } from '../../support/installation.ts';
+import { columnTypes, commonObjects } from '../../support/lifetime/column-types.ts';
+import { connect } from '../../support/lifetime/twins.ts';
+import { scratchDirectory } from '../../support/scratch.ts';
 
 /** A lifetime has few tables, and so few types of keys. Here each type is the primary key of a table. */
 

@@ -13,7 +13,7 @@
 
 #include "nodes/execnodes.h"
 
-#include "write/targets.h"
+#include "write/sending/targets.h"
 
 /* Defers a change to the end of the statement. */
 extern void kluster_defer(EState *estate, const KlusterChange *change);

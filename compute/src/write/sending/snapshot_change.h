@@ -4,7 +4,7 @@
 #ifndef KLUSTER_SNAPSHOT_CHANGE_H
 #define KLUSTER_SNAPSHOT_CHANGE_H
 
-#include "write/targets.h"
+#include "write/sending/targets.h"
 
 /* Does the change belong to such a transaction? */
 extern bool kluster_changes_snapshot(const KlusterChange *change);
