@@ -79,7 +79,8 @@ kluster_act(KlusterReference *reference, const KlusterKeyChange *change)
 		uint64 missed = kluster_missed_rows;
 
 		(void) kluster_run_reference_query(reference, query, change);
-		if (missed == kluster_missed_rows || !kluster_has_referencing(reference, &change->key))
+		if (missed == kluster_missed_rows || kluster_leaves_rows(reference, change) ||
+			!kluster_has_referencing(reference, &change->key))
 			return;
 	}
 	kluster_raise_concurrent_update();

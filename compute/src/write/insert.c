@@ -613,12 +613,18 @@ store_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot)
 		kluster_find_duplicates(modify, &slot, 1, &exists);
 	if (exists || is_excluded(modify, slot))
 		return NULL;
-	kluster_queue_early_triggers(first->early, first->owner, target, NULL, slot);
+	/* Without ON CONFLICT the row will be stored, so these can precede the checks of its keys. */
+	if (!modify->collects && modify->conflicts == NULL)
+	{
+		kluster_capture_insert(modify, target, slot);
+		kluster_queue_early_triggers(first->early, first->owner, target, NULL, slot);
+	}
 	if (!modify->collects)
 	{
 		if (fate != KLUSTER_STORED && kluster_insert_row(modify, slot) == 0)
 			return NULL;
-		kluster_capture_insert(modify, target, slot);
+		if (modify->conflicts != NULL)
+			kluster_capture_insert(modify, target, slot);
 		return slot;
 	}
 	kluster_send_interfering(modify);

@@ -4,6 +4,7 @@
 #include "access/htup_details.h"
 #include "executor/executor.h"
 #include "foreign/fdwapi.h"
+#include "optimizer/optimizer.h"
 #include "utils/datum.h"
 #include "utils/rel.h"
 
@@ -12,6 +13,7 @@
 #include "read/locking/lock_ahead.h"
 #include "read/read_ahead.h"
 #include "read/scan.h"
+#include "table/part.h"
 #include "write/inner_changes.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
@@ -100,10 +102,12 @@ check_before_lock(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *
 		after->tts_values[lfirst_int(cell) - 1] =
 			slot_getattr(row, foreach_current_index(cell) + 1, &after->tts_isnull[lfirst_int(cell) - 1]);
 	ExecStoreVirtualTuple(after)->tts_tableOid = before.t_tableOid;
-	if (modify->relation->rd_rel->relispartition && !ExecPartitionCheck(target, after, modify->estate, false))
+	if (modify->relation->rd_rel->relispartition && !OidIsValid(kluster_table_of_part(before.t_tableOid)) &&
+		!ExecPartitionCheck(target, after, modify->estate, false))
 		return;
 	kluster_check_policies(modify, target, after, WCO_RLS_UPDATE_CHECK);
-	kluster_check_row(modify, target, after, modify->estate);
+	if (modify->relation->rd_att->constr != NULL)
+		ExecConstraints(target, after, modify->estate);
 }
 
 /* The row is checked again after the lock, which no function must be able to tell. */
@@ -112,8 +116,11 @@ checks_before_lock(const ResultRelInfo *target, KlusterCalls calls)
 {
 	const TupleConstr *constraints = RelationGetDescr(target->ri_RelationDesc)->constr;
 
-	return calls.volatiles == 0 && calls.stables == 0 &&
-		   (constraints == NULL || !constraints->has_generated_stored) &&
+	for (int i = 0; constraints != NULL && i < constraints->num_check; i++)
+		if (contain_volatile_functions(stringToNode(constraints->check[i].ccbin)))
+			return false;
+	return !contain_volatile_functions((Node *) target->ri_WithCheckOptions) && calls.volatiles == 0 &&
+		   calls.stables == 0 && (constraints == NULL || !constraints->has_generated_stored) &&
 		   (target->ri_WithCheckOptions != NIL || (constraints != NULL && constraints->num_check > 0));
 }
 

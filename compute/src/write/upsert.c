@@ -16,6 +16,7 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "access/xact.h"
 #include "commands/trigger.h"
 #include "executor/executor.h"
 #include "executor/nodeModifyTable.h"
@@ -28,6 +29,7 @@
 #include "base/quote.h"
 #include "read/locking/locker.h"
 #include "read/snapshot_rows.h"
+#include "remote/connections/footprint.h"
 #include "remote/transactions/isolation.h"
 #include "table/mirrors.h"
 #include "table/table_shape.h"
@@ -297,10 +299,14 @@ upsert_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *propose
 	kluster_before_change(modify);
 	for (int attempt = 0; attempt < MOST_ATTEMPTS; attempt++)
 	{
+		KlusterConnection *connection =
+			kluster_cached_connection(KLUSTER_DATA, kluster_reading_shard(modify->table->shard));
+		bool is_first = !connection->holds_locks && !IsolationUsesXactSnapshot();
 		HeapTuple existing = find_existing(modify, proposed, attempt > 0);
 
 		if (existing != NULL)
 			return update_existing(modify, target, proposed, existing);
+		connection->is_empty = is_first && kluster_footprint(connection)->changes == NIL;
 		/*
 		 * kluster_claim_row() locks the conflicting row for the next search. If the search does not find it,
 		 * a plain INSERT raises the error.

@@ -167,7 +167,8 @@ async function raceOfIncrements(track: Track, heat: Heat): Promise<void> {
 /** Each transaction inserts a child, and counts it in one of ten parents. `lockers`: so many sessions lock the parent first. */
 async function raceOfCounters(track: Track, heat: Heat, lockers: number): Promise<void> {
   await prepare(track, heat, 10);
-  const failures = new Failures(heat);
+  // With a snapshot, FOR UPDATE cannot give its row back when a child comes between its two locks.
+  const failures = new Failures(heat, ...(lockers > 0 && heat.level !== 'read committed' ? ['40P01'] : []));
   let counted = 0;
   await freely(track, heat, async (session, index, round) => {
     const parent = below(10);

@@ -16,23 +16,36 @@
 #include "table/row_stamps.h"
 #include "table/table_shape.h"
 
-#define MOST_ROWS 10000
+#define MOST_ROWS 1000
 
 /* A join, a limit or an extreme value may depend on few of the rows, and each further one can be a needless conflict. */
 #define MOST_POSSIBLE_ROWS 100
 
-/* A rollback to a savepoint releases the lock of a query, so its table may be gone. */
+/* A rollback to a savepoint releases the lock of a query, so its table may be gone. Behind a waiter, only a mode that is held already is granted. */
 static bool
 lock_stamped(Oid relid)
 {
-	return ConditionalLockRelationOid(relid, AccessShareLock) && kluster_is_managed(relid) &&
-		   kluster_table(relid)->has_stamps;
+	return (ConditionalLockRelationOid(relid, AccessShareLock) ||
+			ConditionalLockRelationOid(relid, RowExclusiveLock)) &&
+		   kluster_is_managed(relid) && kluster_table(relid)->has_stamps;
 }
 
 static bool
 has_outside(const char *text, const char *word)
 {
 	return *kluster_find_outside(text, word) != '\0';
+}
+
+/* Arithmetic can fail for the rows that the transaction has repaired before the read, or stores after it. */
+static bool
+may_fail(const char *text)
+{
+	for (const char *at = text; *at != '\0';
+		 at = *at == '\'' || *at == '`' ? kluster_skip_quoted(at) : at + 1)
+		if ((strchr("+-*/%", *at) != NULL && !isdigit((unsigned char) at[1])) ||
+			strncmp(at, " DIV ", 5) == 0 || strncmp(at, "ABS(", 4) == 0)
+			return true;
+	return false;
 }
 
 /* `*is_exact`: the result depends on each of them. */
@@ -44,7 +57,7 @@ rows_of(const KlusterRead *read, Oid relid, bool *is_exact)
 	*is_exact = false;
 	if (list_length(read->joined) > 1 || *from == '\0' || has_outside(from, " JOIN ") ||
 		has_outside(from, " STRAIGHT_JOIN ") || has_outside(from, " UNION ") ||
-		strstr(read->sql, "(SELECT ") != NULL)
+		strstr(read->sql, "(SELECT ") != NULL || may_fail(from))
 		return kluster_rows_of(relid, "TRUE");
 	*is_exact = !has_outside(from, " LIMIT ") && strstr(read->sql, "MAX(") == NULL &&
 				strstr(read->sql, "MIN(") == NULL;
@@ -60,7 +73,6 @@ compare_versions(const void *one, const void *other)
 		   (*(const uint64 *) one < *(const uint64 *) other);
 }
 
-/* The values count too, for the programs that do not maintain the stamps. */
 static KlusterRowList *
 read_list(const KlusterRead *read, Oid relid)
 {
@@ -73,10 +85,9 @@ read_list(const KlusterRead *read, Oid relid)
 	char **values;
 	unsigned long *lengths;
 
-	*list = (KlusterRowList){relid, pstrdup(rows.alias)};
-	list->sql = psprintf("SELECT %s, %s.* FROM %s WHERE (%s) AND " KLUSTER_ROW_VERSION " <> %u",
-						 kluster_identity_fields(locker), rows.alias, rows.table, rows.condition,
-						 kluster_own_version());
+	*list = (KlusterRowList){relid, read->shard, pstrdup(rows.alias)};
+	list->sql = psprintf("SELECT %s FROM %s WHERE (%s) AND " KLUSTER_ROW_VERSION " <> %u",
+						 kluster_identity_fields(locker), rows.table, rows.condition, kluster_own_version());
 	result = kluster_query(kluster_connection(read->shard, KLUSTER_READ),
 						   psprintf("%s LIMIT %d", list->sql, most + 1));
 	while (kluster_fetch(result, &values, &lengths))
@@ -94,7 +105,7 @@ kluster_list_rows(const KlusterRead *read, Oid relid)
 	MemoryContext caller;
 	KlusterRowList *list;
 
-	if (!lock_stamped(relid) || kluster_reading_shard(kluster_table(relid)->shard) != read->shard)
+	if (!lock_stamped(relid))
 		return NULL;
 	scratch = AllocSetContextCreate(CurrentMemoryContext, "kluster row list", ALLOCSET_DEFAULT_SIZES);
 	caller = MemoryContextSwitchTo(scratch);
@@ -112,33 +123,35 @@ kluster_list_rows(const KlusterRead *read, Oid relid)
 	return list;
 }
 
-/* Has this transaction changed or deleted these committed rows? Then they were in its snapshot. */
+/* Are these committed rows missing from the list because this transaction had changed them? It may have undone that since. */
 static bool
 are_own(const KlusterRowLocker *locker, const List *rows)
 {
-	KlusterConnection *connection = kluster_connection(locker->shard, KLUSTER_READ);
+	KlusterConnection *connection = kluster_cached_connection(KLUSTER_DATA, locker->shard);
+	const char *sql;
 
-	return rows == NIL ||
-		   (kluster_execute_unless(
-				connection,
-				psprintf("SELECT COUNT(*) = 0 FROM %s FORCE INDEX (PRIMARY) WHERE %s AND " KLUSTER_ROW_VERSION
-						 " <> %u FOR SHARE NOWAIT",
-						 locker->name, kluster_found_condition(locker, rows, KLUSTER_BY_KEY),
-						 kluster_own_version()),
-				NULL, kluster_is_lock_refused) &&
-			connection->truths == 1);
+	if (rows == NIL || !connection->has_snapshot || !connection->has_changed)
+		return rows == NIL;
+	sql = psprintf("SELECT IFNULL(MIN(" KLUSTER_ROW_VERSION
+				   " = %u OR %s), 1) FROM %s AS %s FORCE INDEX (PRIMARY) WHERE %s FOR SHARE NOWAIT",
+				   kluster_own_version(), kluster_in_snapshot_text(locker), locker->name, locker->alias,
+				   kluster_found_condition(locker, rows, KLUSTER_BY_KEY));
+	return kluster_execute_unless(kluster_connection(locker->shard, KLUSTER_READ), sql, NULL,
+								  kluster_is_lock_refused) &&
+		   connection->truths == 1;
 }
 
 static bool
 compare(const KlusterRowList *list)
 {
 	KlusterRowLocker *locker = kluster_row_locker(list->relid, list->alias, LCS_FORSHARE);
-	KlusterResult *result = kluster_query(kluster_ddl_connection(locker->shard), list->sql);
+	KlusterResult *result = kluster_query(kluster_ddl_connection(list->shard), list->sql);
 	List *further = NIL;
 	int kept = 0;
 	char **values;
 	unsigned long *lengths;
 
+	locker->shard = list->shard;
 	MemoryContextSwitchTo(
 		AllocSetContextCreate(CurrentMemoryContext, "kluster further rows", ALLOCSET_DEFAULT_SIZES));
 	while (list_length(further) < KLUSTER_LOCKED_ROWS && kluster_fetch(result, &values, &lengths))

@@ -8,7 +8,6 @@
 #include "read/locking/follow.h"
 #include "read/locking/key_wait.h"
 #include "read/locking/lock_text.h"
-#include "read/locking/stamps.h"
 #include "read/row_digest.h"
 #include "read/snapshot_rows.h"
 #include "remote/connections/state.h"
@@ -298,6 +297,14 @@ vanished_rows(const KlusterRowLocker *locker, const List *missed)
 	return vanished;
 }
 
+static const char *
+committed_version(const KlusterRowLocker *locker, const List *row)
+{
+	return kluster_value(kluster_ddl_connection(locker->shard),
+						 psprintf("SELECT IFNULL(MAX(" KLUSTER_ROW_VERSION "), 0) FROM %s WHERE %s",
+								  locker->name, kluster_found_condition(locker, row, KLUSTER_BY_KEY)));
+}
+
 /*
  * FOR KEY SHARE waits only for FOR UPDATE, under which any update counts as a change of the key. The request that waits has read the
  * rows before.
@@ -308,7 +315,7 @@ share_keys(KlusterRowLocker *locker, const List *rows)
 	KlusterConnection *connection = kluster_connection_for(locker->relid, locker->shard, KLUSTER_WRITE);
 	Request request = {locker, rows, LockWaitError};
 	KlusterFoundRow *row = linitial(rows);
-	TransactionId version = row->version;
+	const char *version;
 	bool is_free = kluster_execute_unless(connection, text_of(&request), NULL, kluster_is_lock_refused);
 
 	if (!is_free && list_length(rows) > 1)
@@ -317,11 +324,9 @@ share_keys(KlusterRowLocker *locker, const List *rows)
 		return;
 	}
 	request.policy = LockWaitBlock;
+	version = is_free ? NULL : committed_version(locker, rows);
 	(void) send_request(&request, connection);
-	if (is_free || row->outcome == KLUSTER_MISSED || version == kluster_own_version() ||
-		kluster_has_row(kluster_uses_snapshots() ? kluster_ddl_connection(locker->shard) : connection,
-						psprintf("SELECT 1 FROM %s WHERE %s AND " KLUSTER_ROW_VERSION " = %u", locker->name,
-								 kluster_found_condition(locker, rows, KLUSTER_BY_KEY), version)))
+	if (is_free || row->outcome == KLUSTER_MISSED || strcmp(version, committed_version(locker, rows)) == 0)
 		return;
 	if (kluster_uses_snapshots())
 		kluster_raise_concurrent_update();
@@ -345,7 +350,8 @@ lock_and_follow(KlusterRowLocker *locker, const List *rows)
 		else
 			lock_by_keys(locker, rows);
 		rows = with_outcome(rows, KLUSTER_MISSED, KLUSTER_LOCKED_ROWS);
-		kluster_missed_rows += list_length(rows);
+		if (locker->policy == LockWaitBlock)
+			kluster_missed_rows += list_length(rows);
 		if (rows != NIL && kluster_uses_snapshots())
 			refuse_lost_rows(locker, rows);
 		if (IsolationUsesXactSnapshot() || !locker->table->has_stamps)

@@ -143,7 +143,8 @@ struct KlusterConnection
 	bool active; /* begun, or about to be with the next statement */
 	bool begun;
 	bool written;
-	bool holds_locks;	 /* or changes, as far as anybody relies on them */
+	bool holds_locks; /* or changes, as far as anybody relies on them */
+	bool is_empty; /* its statements have found nothing, so the next one can be repeated like a first one */
 	bool has_snapshot;	 /* reads without locks see the rows of its begin (snapshot.h) */
 	bool used;			 /* a statement has asked for this snapshot (isolation.h) */
 	bool has_changed;	 /* rows, and not only locked them; known only with a snapshot */

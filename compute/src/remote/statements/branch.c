@@ -174,6 +174,7 @@ kluster_with_preamble(KlusterConnection *connection, const char *sql, int level)
 	StringInfoData text;
 
 	initStringInfo(&text);
+	connection->is_empty = false;
 	append_key_checks(connection, &text);
 	append_preamble(connection, level, &text);
 	appendStringInfoString(&text, sql);

@@ -68,7 +68,7 @@ bool
 kluster_execute_as(KlusterConnection *connection, const char *sql, const char *effect, uint64 *affected,
 				   bool (*is_expected)(KlusterConnection *))
 {
-	bool first = !connection->begun;
+	bool first = !connection->begun || connection->is_empty;
 	TimestampTz since = 0;
 	char *text;
 
@@ -144,19 +144,20 @@ kluster_execute_later(KlusterConnection *connection, const char *sql)
  * Keeps an error for the subtransaction to which the statement belongs, because an inner one could catch it.
  */
 static void
-keep_failure(KlusterConnection *connection)
+keep_failure(KlusterConnection *connection, int level)
 {
 	MemoryContext caller = MemoryContextSwitchTo(TopMemoryContext);
 
 	kluster_forget_failure(connection);
 	connection->failure = CopyErrorData();
-	connection->failure_level = connection->reply_level;
+	connection->failure_level = level;
 	MemoryContextSwitchTo(caller);
 }
 
 void
 kluster_await(KlusterConnection *connection)
 {
+	int level = connection->reply_level;
 	char *sql;
 
 	if (connection->later == NULL)
@@ -176,8 +177,9 @@ kluster_await(KlusterConnection *connection)
 	}
 	PG_CATCH();
 	{
-		if (connection->reply_level < GetCurrentTransactionNestLevel())
-			keep_failure(connection);
+		/* The error may have taken further queries. */
+		if (level < GetCurrentTransactionNestLevel())
+			keep_failure(connection, level);
 		PG_RE_THROW();
 	}
 	PG_END_TRY();

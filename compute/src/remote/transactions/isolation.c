@@ -25,6 +25,9 @@
 /* After this many failed proofs in a row, the next transaction of the session works with locks. */
 #define MOST_FAILURES 3
 
+/* So many of the last reads decide about its error. With all of them, a loop that catches duplicates would take quadratic time. */
+#define READS_BEFORE_DUPLICATE 20
+
 typedef enum Method
 {
 	UNDECIDED,
@@ -393,8 +396,7 @@ is_hidden_by(const KlusterRead *read, const void *argument)
 {
 	const KlusterWrite *write = argument;
 
-	if (read->shard != write->shard ||
-		(OidIsValid(write->relid) && !list_member_oid(read->joined, write->relid)))
+	if (read->shard != write->shard || !list_member_oid(read->joined, write->relid))
 		return false;
 	return write->inserts || !write->keeps_keys || !read->is_per_row;
 }
@@ -402,7 +404,13 @@ is_hidden_by(const KlusterRead *read, const void *argument)
 static KlusterProof
 before_write(const void *argument)
 {
-	return kluster_preserve_reads(is_hidden_by, argument);
+	const KlusterWrite *write = argument;
+
+	if (!OidIsValid(write->relid))
+		return kluster_prove_reads(NULL);
+	if (write->truncates && !kluster_are_lists_current(write->relid, PG_INT32_MAX))
+		return KLUSTER_OUTDATED;
+	return kluster_preserve_reads(is_hidden_by, write);
 }
 
 void
@@ -419,7 +427,8 @@ kluster_before_write(const KlusterWrite *write)
 static KlusterProof
 after_duplicate(const void *argument)
 {
-	return kluster_are_lists_current(*(const Oid *) argument) ? KLUSTER_PROVED : KLUSTER_OUTDATED;
+	return kluster_are_lists_current(*(const Oid *) argument, READS_BEFORE_DUPLICATE) ? KLUSTER_PROVED
+																					  : KLUSTER_OUTDATED;
 }
 
 void

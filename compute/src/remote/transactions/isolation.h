@@ -70,6 +70,7 @@ typedef struct KlusterWrite
 	Oid relid;
 	bool inserts;
 	bool keeps_keys; /* no row gets values of a unique key that it did not have */
+	bool truncates;	 /* so it also deletes rows that are not in the snapshot */
 } KlusterWrite;
 
 /* Call it before the change is sent. */

@@ -9,6 +9,7 @@
 #include "base/caught.h"
 #include "remote/connections/connect.h"
 #include "remote/connections/failure.h"
+#include "remote/connections/footprint.h"
 #include "remote/connections/settle.h"
 #include "remote/statements/branch.h"
 #include "remote/transactions/commit_turn.h"
@@ -22,7 +23,8 @@ typedef struct Entry
 {
 	KlusterRead read;
 	KlusterRowSum in_snapshot;
-	List *lists; /* a KlusterRowList for each table; NIL: the query itself is compared */
+	List *lists;  /* a KlusterRowList for each table; NIL: the query itself is compared */
+	uint64 epoch; /* of the lists. After a rollback to a savepoint, the same query can see other rows */
 } Entry;
 
 /* In the memory of the transaction. */
@@ -39,7 +41,8 @@ kluster_add_read(const KlusterRead *read)
 	MemoryContext caller;
 	Entry *entry;
 
-	if (last != NULL && last->read.shard == read->shard && strcmp(last->read.sql, read->sql) == 0)
+	if (last != NULL && last->read.shard == read->shard && strcmp(last->read.sql, read->sql) == 0 &&
+		(last->lists == NIL || last->epoch == kluster_branch_epoch))
 		return true;
 	caller = MemoryContextSwitchTo(TopTransactionContext);
 	entry = palloc0(sizeof(Entry));
@@ -190,12 +193,10 @@ compare_lists(const Entry *entry, Oid relid)
 }
 
 bool
-kluster_are_lists_current(Oid relid)
+kluster_are_lists_current(Oid relid, int newest)
 {
-	ListCell *cell;
-
-	foreach(cell, entries)
-		if (compare_lists(lfirst(cell), relid) != KLUSTER_PROVED)
+	for (int i = Max(list_length(entries) - newest, 0); i < list_length(entries); i++)
+		if (compare_lists(list_nth(entries, i), relid) != KLUSTER_PROVED)
 			return false;
 	return true;
 }
@@ -208,7 +209,11 @@ make_lists(Entry *entry)
 	List *lists = NIL;
 	const ListCell *cell;
 
-	foreach(cell, entry->read.joined)
+	/* The text of a user leaves no stamps. */
+	foreach(cell,
+			kluster_footprint(kluster_cached_connection(KLUSTER_DATA, entry->read.shard))->unknown_level == 0
+				? entry->read.joined
+				: NIL)
 	{
 		KlusterRowList *list = kluster_row_lister(&entry->read, lfirst_oid(cell));
 
@@ -220,6 +225,7 @@ make_lists(Entry *entry)
 	MemoryContextSwitchTo(caller);
 	if (list_length(lists) == list_length(entry->read.joined))
 		entry->lists = lists;
+	entry->epoch = kluster_branch_epoch;
 	return entry->lists != NIL;
 }
 
@@ -339,5 +345,5 @@ kluster_prove_for_commit(void)
 			return proof;
 	}
 	kluster_take_commit_turns(alone);
-	return kluster_are_lists_current(InvalidOid) ? KLUSTER_PROVED : KLUSTER_OUTDATED;
+	return kluster_are_lists_current(InvalidOid, list_length(entries)) ? KLUSTER_PROVED : KLUSTER_OUTDATED;
 }

@@ -27,6 +27,7 @@ typedef struct KlusterRead
 typedef struct KlusterRowList
 {
 	Oid relid;
+	uint32 shard;
 	char *alias;
 	char *sql; /* finds them */
 	int count;
@@ -63,8 +64,8 @@ extern KlusterProof kluster_preserve_reads(KlusterReadFilter filter, const void 
 /* For the commit: proves all reads, and takes the turns. It waits for other writers only if a read has too many rows for a list. */
 extern KlusterProof kluster_prove_for_commit(void);
 
-/* Are the listed rows of the table still the committed ones? InvalidOid: of all tables. */
-extern bool kluster_are_lists_current(Oid relid);
+/* Are the listed rows of the table still the committed ones? InvalidOid: of all tables. Only so many of the `newest` reads count. */
+extern bool kluster_are_lists_current(Oid relid, int newest);
 
 /* A digest of rows that does not depend on their order. */
 typedef struct KlusterRowSum

@@ -172,11 +172,8 @@ connection_for(const KlusterChange *change, uint32 shard, KlusterAccess access)
 {
 	KlusterConnection *connection = kluster_connection_for(change->relation, shard, access);
 	KlusterBlame blame = {kluster_raise_violation, change->relation, change->row};
-	KlusterWrite write = {shard,
-						  kluster_is_managed(change->relation) || change->operation == CMD_INSERT
-							  ? change->relation
-							  : InvalidOid,
-						  change->operation == CMD_INSERT, change->keeps_keys};
+	KlusterWrite write = {shard, kluster_is_managed(change->relation) ? change->relation : InvalidOid,
+						  change->operation == CMD_INSERT, change->keeps_keys, change->estate == NULL};
 
 	/* The running statement must end first, because it concerns another row. */
 	kluster_await(connection);
