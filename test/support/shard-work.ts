@@ -25,6 +25,15 @@ async function counters(session: Client, shards: readonly number[]): Promise<Sha
   };
 }
 
+/** The texts of a user turn MySQL's foreign keys on. So a change between two of them costs two further statements. */
+async function switchesOfKeys(session: Client, shards: readonly number[]): Promise<number> {
+  const { rows } = await session.query(
+    "SELECT FROM unnest($1::int[]) AS shard, kluster.query_on_shard(shard, $2) AS fields WHERE fields[1] = '1'",
+    [shards, 'SELECT @kluster_checks IS NOT NULL, @kluster_checks := NULL'],
+  );
+  return 2 * rows.length;
+}
+
 /**
  * Counts only the connections of this session, which must belong to a superuser. The counts are infinite if the action has closed
  * one of them.
@@ -40,6 +49,7 @@ export async function shardWork(
     return JSON.stringify((await session.query(sql, [shards])).rows);
   };
   const connected = await connections();
+  await switchesOfKeys(session, shards);
   await counters(session, shards);
   const first = await counters(session, shards);
   const before = await counters(session, shards);
@@ -49,5 +59,8 @@ export async function shardWork(
   if ((await connections()) !== connected) return { rowsRead: Infinity, statements: Infinity };
   // Counting is work too.
   const added = (name: keyof ShardWork): number => after[name] - before[name] - (before[name] - first[name]);
-  return { rowsRead: added('rowsRead'), statements: added('statements') };
+  return {
+    rowsRead: added('rowsRead'),
+    statements: added('statements') - (await switchesOfKeys(session, shards)),
+  };
 }

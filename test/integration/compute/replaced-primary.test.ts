@@ -125,7 +125,10 @@ describe.each([
   it('loses its transaction with one error, and continues', async () => {
     // Different rows each time, because hanging transactions keep their locks on the server that becomes the
     // primary.
-    for (const [index, sql] of ['INSERT INTO two VALUES (9)', 'SELECT id FROM parts'].entries()) {
+    for (const [index, sql] of [
+      'INSERT INTO two VALUES (9)',
+      'SELECT id FROM parts UNION ALL SELECT id FROM two',
+    ].entries()) {
       const row = firstRow + index;
       const shard = await shardThatFreezes();
       const session = await connectedSession();
@@ -186,7 +189,8 @@ it('a statement can be cancelled while the shard accepts no further encrypted co
   ownAddress = '127.0.0.2';
   const { proxy } = await shardThatFreezes();
   const [holder, waiting] = [await connectedSession(), await connectedSession()];
-  await holder.query('INSERT INTO two VALUES (500); BEGIN; SELECT FROM two WHERE id = 500 FOR UPDATE');
+  await holder.query('INSERT INTO two VALUES (500)');
+  await holder.query('BEGIN; SELECT FROM two WHERE id = 500 FOR UPDATE');
   await waiting.query("BEGIN; SELECT FROM two; SET LOCAL statement_timeout = '300ms'");
   // The shard is asked to stop the statement through another connection.
   proxy.onlyGreet();

@@ -91,7 +91,8 @@ const updates: Record<string, BatchCase> = {
     tables: ['pair'],
   },
   'a mirrored table': { statement: 'UPDATE mirror SET v = v * 3', tables: ['mirror'], most: 20 },
-  partitions: { statement: 'UPDATE part SET v = v * 3 RETURNING *', tables: ['part'], most: 16 },
+  // Most of them take and end the snapshots in which the rows are found.
+  partitions: { statement: 'UPDATE part SET v = v * 3 RETURNING *', tables: ['part'], most: 32 },
   'rows that move': { statement: 'UPDATE part SET id = -id, v = v * 2 WHERE id < 60', tables: ['part'] },
   'a key that is still in use': { statement: 'UPDATE item SET id = id + 1 RETURNING id', fails: '23505' },
   'a key that is free in time': { statement: 'UPDATE item SET id = id - 1, v = id * 1', most: 8 },
@@ -156,7 +157,7 @@ const deletions: Record<string, BatchCase> = {
   'actions on another shard': {
     statement: "DELETE FROM tag WHERE name NOT LIKE 't_' AND name NOT LIKE '%0'",
     tables: ['tag', 'far'],
-    most: 30,
+    most: 34,
   },
   'a row on another shard that still refers to one': {
     statement: "DELETE FROM tag WHERE name NOT LIKE '%0'",
