@@ -200,10 +200,8 @@ describe('snapshot isolation', () => {
       for (const [index, session] of [a, b].entries())
         await session.query(`BEGIN ISOLATION LEVEL SERIALIZABLE; UPDATE seat SET n = 1 WHERE id = ${String(index + 1)};
         SELECT sum(n) FROM seat`);
-      const committing = first.query('COMMIT');
-      await someoneWaits(node, 1);
+      await first.query('COMMIT');
       expect(await outcomeOf(second, 'COMMIT')).toBe('error 40001');
-      await committing;
       expect(await outcomeOf(a, 'SELECT id FROM seat WHERE n = 1')).toBe(String(id));
     },
   );

@@ -74,7 +74,7 @@ is_withdrawn(KlusterConnection *connection)
 		   kluster_error_code(connection) == ER_LOCK_DEADLOCK;
 }
 
-/* Until the lock is granted. The transaction itself can be the last sharer, which only it can tell. */
+/* Until the lock is granted. The transaction itself can be the last holder, which only it can tell. */
 static void
 wait_in_turns(const KeyWait *wait, KlusterConnection *own, KlusterConnection *waiter)
 {
@@ -84,8 +84,7 @@ wait_in_turns(const KeyWait *wait, KlusterConnection *own, KlusterConnection *wa
 								kluster_lock_clause(wait->strength, LockWaitBlock));
 
 		if (kluster_execute_unless(waiter, sql, NULL, is_withdrawn) ||
-			kluster_error_code(waiter) == ER_LOCK_DEADLOCK ||
-			(wait->strength == LCS_FORUPDATE && is_free(wait, own, wait->index, wait->strength)))
+			kluster_error_code(waiter) == ER_LOCK_DEADLOCK || is_free(wait, own, wait->index, wait->strength))
 			return;
 		if (GetCurrentTimestamp() >= TimestampTzPlusMilliseconds(wait->since, wait->patience))
 			ereport(ERROR,
