@@ -12,6 +12,7 @@
 #include "read/snapshot_rows.h"
 #include "remote/connections/failure.h"
 #include "remote/statements/statement.h"
+#include "remote/transactions/commit_wait.h"
 #include "table/mirrors.h"
 #include "table/row_stamps.h"
 #include "table/table_shape.h"
@@ -109,6 +110,8 @@ kluster_list_rows(const KlusterRead *read, Oid relid)
 		return NULL;
 	scratch = AllocSetContextCreate(CurrentMemoryContext, "kluster row list", ALLOCSET_DEFAULT_SIZES);
 	caller = MemoryContextSwitchTo(scratch);
+	/* These have lost their turns (commit_turn.h). */
+	kluster_await_recovered(read->shard);
 	list = read_list(read, relid);
 	MemoryContextSwitchTo(caller);
 	if (list != NULL)

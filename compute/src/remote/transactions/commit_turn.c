@@ -5,12 +5,12 @@
 #include "remote/connections/state.h"
 #include "remote/statements/branch.h"
 #include "remote/transactions/commit_turn.h"
-#include "remote/transactions/commit_wait.h"
 
 static void
 add_written(KlusterConnection *connection, void *shards)
 {
-	if (connection->key.purpose == KLUSTER_DATA && connection->begun && connection->written)
+	if (connection->key.purpose == KLUSTER_DATA && connection->begun && connection->written &&
+		!connection->doomed)
 		*(List **) shards = list_append_unique_oid(*(List **) shards, connection->key.shard);
 }
 
@@ -22,14 +22,13 @@ kluster_take_commit_turns(const List *alone)
 
 	kluster_each_connection(add_written, &shards);
 	list_sort(shards, list_oid_cmp);
-	foreach(cell, alone)
-		kluster_await_recovered(lfirst_oid(cell));
+
 	foreach(cell, shards)
 	{
 		uint32 shard = lfirst_oid(cell);
 		bool is_alone = list_member_oid(alone, shard);
 
-		if (!kluster_has_row(kluster_connection(shard, KLUSTER_READ),
+		if (!kluster_has_row(kluster_cached_connection(KLUSTER_DATA, shard),
 							 psprintf("SELECT 1 FROM " KLUSTER_FIRST_READ " FOR %s",
 									  is_alone ? "UPDATE" : "SHARE")) &&
 			is_alone)
