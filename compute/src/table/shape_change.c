@@ -512,6 +512,16 @@ compare_hidden_key(Change *change)
 	clause(had ? &clauses->back : &clauses->now, "ADD COLUMN " KLUSTER_ROW_ID_TEXT);
 }
 
+/* Columns that are added again give all rows one birth, and long keys can have the same prefix. An undo must not fail for that. */
+static bool
+may_lose_uniqueness(const Change *change)
+{
+	for (int i = 0; change->after->stamps == KLUSTER_NO_STAMPS && i < change->before->column_count; i++)
+		if (kluster_key_lock_prefix(change->before, change->before->columns[i].number) > 0)
+			return true;
+	return false;
+}
+
 /* In steps of their own, so that they are in the way of no other clause, and no duplicate is reported for their index. */
 static void
 compare_stamps(Change *change)
@@ -525,7 +535,8 @@ compare_stamps(Change *change)
 	{
 		named_clause(&change->stages[DROP_KEY_LOCK].now, "DROP INDEX ", KLUSTER_KEY_LOCK);
 		appendStringInfo(&change->stages[DROP_KEY_LOCK].back, "ADD %s",
-						 kluster_key_lock_text(change->before));
+						 kluster_key_lock_text(change->before) +
+							 (may_lose_uniqueness(change) ? strlen("UNIQUE ") : 0));
 	}
 	if (change->after->stamps == KLUSTER_INDEXED_STAMPS)
 	{

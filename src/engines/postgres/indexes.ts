@@ -168,7 +168,18 @@ export async function rebuildIndexes(session: SqlSession, table: TablePlace): Pr
 
 /** Others read and write the table meanwhile. */
 export async function addStamps(session: SqlSession, table: TablePlace): Promise<void> {
+  // An idle transaction on one table must not hold up the others.
+  await session.query("SET lock_timeout = '10min'");
   await session.query(`REINDEX (STAMPS) TABLE CONCURRENTLY ${relationOf(table)}`);
+}
+
+/** An import closes the gate of its database, which then refuses DDL, and may lack rows. */
+export async function isGated(session: SqlSession): Promise<boolean> {
+  const [view] = await session.rows("SELECT to_regclass('kluster.write_gate') IS NOT NULL AS is_there");
+  return (
+    view?.['is_there'] === true &&
+    (await session.rows('SELECT FROM kluster.write_gate WHERE refuses IS NOT NULL')).length > 0
+  );
 }
 
 /** Otherwise a statement would go on for hours after its session was cut. */

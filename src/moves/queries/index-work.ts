@@ -1,6 +1,7 @@
 import {
   checkIndexes,
   inEachDatabase,
+  isGated,
   placeText,
   readIndexedTables,
   type IndexedTable,
@@ -51,6 +52,7 @@ export async function findIndexWork(
   signal: AbortSignal,
 ): Promise<IndexWork | null> {
   const incomplete: string[] = [];
+  const unstamped: string[] = [];
   const found = await inEachDatabase(first, signal, async (session, database) => {
     const tables = await readIndexedTables(session, database);
     await session.query("SET lock_timeout = '1s'");
@@ -66,6 +68,8 @@ export async function findIndexWork(
       );
       if (differences.length > 0) incomplete.push(placeText(table));
     }
+    const lacking = tables?.filter(({ lacksStamps }) => lacksStamps) ?? [];
+    if (lacking.length > 0 && !(await isGated(session))) unstamped.push(...lacking.map(placeText));
     return tables;
   });
   if (found.includes(null)) return null;
@@ -73,7 +77,6 @@ export async function findIndexWork(
   if (nodes.flat().some(({ flawed }) => flawed.some(({ state }) => state === 'outdated')))
     for (const other of others)
       nodes.push((await inEachDatabase(other, signal, readIndexedTables)).flatMap((tables) => tables ?? []));
-  const unstamped = nodes[0]?.filter(({ lacksStamps }) => lacksStamps).map(placeText) ?? [];
   return { stale: staleTables(nodes), unstamped, incomplete };
 }
 

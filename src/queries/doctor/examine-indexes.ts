@@ -5,6 +5,7 @@ import {
   checkIndexes,
   differenceText,
   inEachDatabase,
+  isGated,
   placeText,
   readIndexedTables,
   type FlawedIndex,
@@ -139,6 +140,7 @@ class Examination implements IndexReport {
     const partitions = await readGroupedPartitions(session);
     this.notices.push(...groupsApart(partitions, `${this.where} database ${database}`));
     for (const table of tables) if (table.hasColumns) await this.#compare(session, table);
+    if (await isGated(session)) return;
     for (const table of await readReferencingTables(session, database))
       await this.#searchOrphans(session, table);
   }

@@ -15,6 +15,7 @@
 #include "base/quote.h"
 #include "definitions/indexes/stamp_upgrade.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_work.h"
 #include "definitions/rewrite/rewrite_attempt.h"
 #include "definitions/rewrite/rewrite_online.h"
 #include "definitions/tables/ddl_autocommit.h"
@@ -94,7 +95,7 @@ add_columns(const KlusterTableShape *place, const char *method)
 			kluster_run_script((uint32) lfirst_int(cell),
 							   psprintf(ADD_COLUMNS "%s", kluster_table_text(place->database, place->table),
 										method),
-							   0);
+							   KLUSTER_SCRIPT_UNCHECKED);
 }
 
 /* After a new column InnoDB refuses all older snapshots, also those of running queries. The error releases the lock. */
@@ -137,11 +138,9 @@ add_at_shards(Oid relid)
 		return after;
 	after->stamps = possible;
 	if (before->stamps == KLUSTER_NO_STAMPS)
-	{
 		ensure_columns(before);
-		for (int i = 0; i < after->column_count; i++)
-			tell_long_keys_apart(after, &after->columns[i]);
-	}
+	for (int i = 0; i < after->column_count; i++)
+		tell_long_keys_apart(after, &after->columns[i]);
 	before->stamps = stamps_at_shard(before, (uint32) linitial_int(kluster_shards_of(before)));
 	kluster_alter_at_shards(before, after);
 	return after;
@@ -163,6 +162,12 @@ kluster_upgrade_stamps(Oid relid)
 						errhint("It works when all compute nodes have the extension 1.9 or later.")));
 	/* An outer statement may have changed the table only in the catalogs so far. */
 	kluster_track_settle();
+	/* The new columns stay, and could be in the way of its undo. */
+	if (kluster_work_steps() != NIL)
+		ereport(ERROR, (errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+						errmsg("table \"%s\" cannot get stamps after other DDL of the transaction",
+							   get_rel_name(relid)),
+						errhint("Run the statement in a transaction of its own.")));
 	LockRelationOid(relid, ShareUpdateExclusiveLock);
 	foreach(cell, get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE
 					  ? find_all_inheritors(relid, ShareUpdateExclusiveLock, NULL)

@@ -25,7 +25,6 @@
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "table/foreign_key_entry.h"
-#include "table/keys/key_lock.h"
 #include "table/keys/overflow.h"
 #include "table/mirrors.h"
 #include "table/shape_change.h"
@@ -217,15 +216,6 @@ has_other_type(const Column *column)
 		   column->from->modifier != column->now->modifier;
 }
 
-/* Values that differ should also differ in KLUSTER_KEY_LOCK. */
-static int
-first_length(const Column *column)
-{
-	int prefix = kluster_key_lock_prefix(column->table, column->now->number);
-
-	return prefix > 0 ? prefix : room_of(column->now);
-}
-
 /* Without regard to the other side of foreign keys. An overflow that is no longer needed stays, if rows would have to be copied. */
 static int
 wanted_length(const Column *column)
@@ -233,9 +223,8 @@ wanted_length(const Column *column)
 	const KlusterColumnShape *now = column->now;
 
 	if (now->longest == 0)
-		return lacks_overflow(column) && has_other_type(column) && may_add_overflow(column)
-				   ? first_length(column)
-				   : 0;
+		return lacks_overflow(column) && has_other_type(column) && may_add_overflow(column) ? room_of(now)
+																							: 0;
 	if (!can_overflow(column) || length_of(now) <= Min(now->longest, room_of(now)))
 		return 0;
 	if (room_of(now) < length_of(now) || shard_keys_of(column->table->relid, now->number) != NIL)

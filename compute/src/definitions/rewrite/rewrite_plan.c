@@ -32,6 +32,7 @@
 #include "definitions/tables/ddl_layer.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_value.h"
+#include "table/keys/key_lock.h"
 #include "table/shape_change.h"
 #include "table/shape_text.h"
 #include "table/shape_type.h"
@@ -106,7 +107,8 @@ need_of(Relation relation, const KlusterTableShape *before, const KlusterTableSh
 		return KLUSTER_ALWAYS;
 	if (!have_same_columns(kluster_shape_primary(before), kluster_shape_primary(after)) ||
 		kluster_rewrites_for_keys(before, after) || adds_index_columns(before, after) ||
-		lacks_row_versions(before, after))
+		lacks_row_versions(before, after) ||
+		(after->stamps == KLUSTER_INDEXED_STAMPS && !kluster_keeps_key_lock(before, after)))
 		need = KLUSTER_IF_LARGE;
 	for (int i = 0; i < after->column_count; i++)
 	{

@@ -60,8 +60,6 @@ export const rebuildIndexesMission = defineMission<Services>()({
         deadlineMs: indexDeadlineMs,
         retry: failoverRetry,
         async run(context) {
-          // Earlier versions have sized the shards for one connection of each session.
-          await raiseConnectionLimits(context, clusterId(cluster), false);
           for (const table of tables) await rebuild(context, cluster, table);
           return null;
         },
@@ -97,6 +95,8 @@ async function rebuild(context: Context, cluster: number, table: TablePlace): Pr
       await context.note(`rebuilt in ${name}: ${stale.join(', ')}`);
     }
     if (!getsStamps) return;
+    // Earlier versions have sized the shards for one connection of each session.
+    await raiseConnectionLimits(context, clusterId(cluster), false);
     await addStamps(session, table);
     await context.note(`${name} has got the stamps for row locks`);
   });
