@@ -107,8 +107,6 @@ compare_views(const Search *search, const char *sql, bool is_last)
 	KlusterFoundRow *newest = NULL;
 	List *written = NIL;
 
-	if (seen != NULL && kluster_uses_snapshots())
-		kluster_before_read(&(KlusterRead){shard, sql, search->locker->relid, true});
 	/* Otherwise the INSERT waits for an uncommitted row, and its lock ends right afterwards. */
 	if (seen != NULL || !search->is_last_work)
 		newest = read_rows(search, kluster_ddl_connection(shard),
@@ -175,6 +173,8 @@ find_by(KlusterModify *modify, KlusterArbiter *arbiter, TupleTableSlot **rows, i
 			break;
 		kluster_await_writers(search.locker, written);
 	}
+	if (kluster_uses_snapshots() && memchr(search.exists, true, list_length(search.keys)) != NULL)
+		kluster_before_read(&(KlusterRead){search.locker->shard, sql, search.locker->relid, true});
 	for (int i = 0; i < count; i++)
 		exists[i] |= positions[i] >= 0 && search.exists[positions[i]];
 }

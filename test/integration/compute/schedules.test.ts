@@ -5,6 +5,7 @@ import { compareSchedules } from '../../support/schedules/compare.ts';
 import { openTrack, raceOfNumbers, runAllRaces } from '../../support/schedules/races.ts';
 import { Stage } from '../../support/schedules/stage.ts';
 import { startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
+import { outcomeOf } from '../../support/two-servers.ts';
 
 /** Samples of `long/compute/schedules` and `long/compute/races`. */
 
@@ -32,4 +33,19 @@ it('has no orphan, duplicate, lost update or deadlock after races', async () => 
   });
   await runAllRaces(track, { level: 'read committed', rounds: 15 });
   await raceOfNumbers(track, 10);
+});
+
+it('ends a deadlock through FOR KEY SHARE whose younger transaction is on another compute node', async () => {
+  const [older, younger] = [await first.session(), await second.session()];
+  await older.query('CREATE TABLE shared (id int PRIMARY KEY, n int); INSERT INTO shared VALUES (1, 0)');
+  await older.query('BEGIN; UPDATE shared SET n = 1');
+  // Names of transactions tell their age in seconds.
+  await younger.query('SELECT pg_sleep(1)');
+  await younger.query('BEGIN; SELECT FROM shared FOR KEY SHARE');
+  const outcomes = await Promise.all([
+    outcomeOf(older, { text: 'DELETE FROM shared' }),
+    outcomeOf(younger, { text: 'UPDATE shared SET n = 2' }),
+  ]);
+  for (const session of [older, younger]) await session.query('ROLLBACK');
+  expect(outcomes.flatMap(({ error }) => error ?? [])).toEqual(['40P01']);
 });

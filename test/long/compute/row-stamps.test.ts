@@ -137,7 +137,7 @@ test('the entry of a text key is locked without its row and without a gap', asyn
   await run(
     `CREATE TABLE t (id text PRIMARY KEY, n int); INSERT INTO t SELECT repeat('x', n), n FROM generate_series(764, 770) AS n; INSERT INTO t VALUES ('a', 1), ('b', 2)`,
   );
-  await atShard(`UPDATE \`${database}\`.t SET kluster_birth = 0`);
+  await atShard(`UPDATE \`${database}\`.t SET kluster_birth = 0 WHERE n <= 766`);
   const { account, shards } = pair.node.topology;
   const { host = '', port = 0 } = shards[0]?.nodes[0] ?? {};
   await withMysql({ hostaddr: host, port, ...account }, AbortSignal.timeout(30_000), async (session) => {

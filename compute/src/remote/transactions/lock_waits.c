@@ -180,7 +180,7 @@ add_waits(KlusterWaitGraph *graph, const ShardWaits *found)
 		if (!is_waiting_branch(waiter) && !is_waiting_branch(holder))
 			kluster_add_wait(graph, found->shard, waiter, holder);
 		else if (!is_waiting_branch(holder) && strcmp(waiter + 1, holder) != 0)
-			kluster_add_wait(graph, KLUSTER_BETWEEN_COMPUTE_NODES, waiter + 1, holder);
+			kluster_add_wait_aside(graph, found->shard, waiter + 1, holder);
 	}
 }
 

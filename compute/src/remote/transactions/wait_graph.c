@@ -65,6 +65,13 @@ kluster_add_wait(KlusterWaitGraph *graph, uint64 place, const char *waiter, cons
 }
 
 void
+kluster_add_wait_aside(KlusterWaitGraph *graph, uint64 place, const char *waiter, const char *holder)
+{
+	kluster_add_wait(graph, place, waiter, holder);
+	seen_on(graph, place, waiter)->is_spanning = true;
+}
+
+void
 kluster_give_precedence(KlusterWaitGraph *graph, const char *name)
 {
 	graph->preceding = lappend(graph->preceding, makeString(pstrdup(name)));

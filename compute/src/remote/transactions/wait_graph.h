@@ -23,6 +23,10 @@ extern KlusterWaitGraph *kluster_new_wait_graph(void);
  */
 extern void kluster_add_wait(KlusterWaitGraph *graph, uint64 place, const char *waiter, const char *holder);
 
+/* For a wait on a second connection. It makes only the waiter a possible victim, because the holder's compute node may not be searching. */
+extern void
+kluster_add_wait_aside(KlusterWaitGraph *graph, uint64 place, const char *waiter, const char *holder);
+
 /* This transaction counts as older than all without precedence (giving_way.h). */
 extern void kluster_give_precedence(KlusterWaitGraph *graph, const char *name);
 
