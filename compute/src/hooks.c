@@ -52,6 +52,7 @@
 #include "definitions/statements/ddl_isolation.h"
 #include "definitions/statistics/after_vacuum.h"
 #include "definitions/statistics/definition_events.h"
+#include "definitions/statistics/tasks.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/views/view_load.h"
 #include "definitions/views/view_rows.h"
@@ -453,6 +454,8 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 	KlusterLocalDraws draws;
 	Oid copied;
 
+	if (vacuums)
+		kluster_refuse_nested_vacuum(castNode(VacuumStmt, statement));
 	kluster_permit_utility(statement);
 	if (kluster_execute_notify(statement))
 		return;

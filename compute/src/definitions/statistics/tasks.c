@@ -228,12 +228,32 @@ needs_sample(Relation table, const KlusterStoredTable *stored)
 	return kluster_sizes_differ(rows, analyzed);
 }
 
+static bool is_analyzing = false;
+
+void
+kluster_refuse_nested_vacuum(const VacuumStmt *statement)
+{
+	if (is_analyzing)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("%s cannot be executed from VACUUM or ANALYZE",
+							   statement->is_vacuumcmd ? "VACUUM" : "ANALYZE")));
+}
+
 void
 kluster_analyze_relation(Oid relid)
 {
 	VacuumParams parameters = {.options = VACOPT_ANALYZE, .log_min_duration = Log_autovacuum_min_duration};
 
-	analyze_rel(relid, NULL, &parameters, NIL, true, NULL);
+	is_analyzing = true;
+	PG_TRY();
+	{
+		analyze_rel(relid, NULL, &parameters, NIL, true, NULL);
+	}
+	PG_FINALLY();
+	{
+		is_analyzing = false;
+	}
+	PG_END_TRY();
 }
 
 static bool

@@ -8,6 +8,8 @@
 
 #include "postgres.h"
 
+#include "nodes/parsenodes.h"
+
 extern bool kluster_do_table_tasks(Oid relid, int tasks);
 
 /* Compares the tables of the database with those on the metadata server, and orders tasks for them. */
@@ -15,5 +17,8 @@ extern bool kluster_do_database_tasks(int tasks);
 
 /* PostgreSQL does this as the owner of the table. */
 extern void kluster_analyze_relation(Oid relid);
+
+/* A function of an index can run ANALYZE meanwhile, which would crash. PostgreSQL guards only its own statements against this. */
+extern void kluster_refuse_nested_vacuum(const VacuumStmt *statement);
 
 #endif
