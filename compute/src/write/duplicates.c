@@ -148,6 +148,7 @@ find_by(KlusterModify *modify, KlusterArbiter *arbiter, TupleTableSlot **rows, i
 					 arbiter};
 	int *positions = palloc(sizeof(int) * count);
 	HTAB *known = kluster_make_digests();
+	bool has_found = false;
 	const char *sql;
 
 	for (int i = 0; i < count; i++)
@@ -173,10 +174,11 @@ find_by(KlusterModify *modify, KlusterArbiter *arbiter, TupleTableSlot **rows, i
 			break;
 		kluster_await_writers(search.locker, written);
 	}
-	if (kluster_uses_snapshots() && memchr(search.exists, true, list_length(search.keys)) != NULL)
-		kluster_before_read(&(KlusterRead){search.locker->shard, sql, search.locker->relid, true});
 	for (int i = 0; i < count; i++)
-		exists[i] |= positions[i] >= 0 && search.exists[positions[i]];
+		if (positions[i] >= 0 && search.exists[positions[i]])
+			exists[i] = has_found = true;
+	if (has_found && kluster_uses_snapshots())
+		kluster_before_read(&(KlusterRead){search.locker->shard, sql, search.locker->relid, true});
 }
 
 void
