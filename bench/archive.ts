@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { JobJson } from '../src/core/api/rest-types.ts';
-import { withMysql } from '../src/engines/mysql/session/connection.ts';
-import { readDelay } from '../src/engines/mysql/replication/replication-lag.ts';
+import type { JobJson } from '../src/base/core/api/rest-types.ts';
+import { withMysql } from '../src/base/engines/mysql/session/connection.ts';
+import { readDelay } from '../src/base/engines/mysql/replication/replication-lag.ts';
 import { lagDuring } from './backup/archive-lag.ts';
 import { whileWriting } from './backup/clients.ts';
 import { createCluster, nodeOf, statementMs } from './backup/cluster.ts';

@@ -1,4 +1,4 @@
-import { withMysql } from '../src/engines/mysql/session/connection.ts';
+import { withMysql } from '../src/base/engines/mysql/session/connection.ts';
 import { benchOf, type Size } from './backup/bench.ts';
 import { createCluster, nodeOf, statementMs } from './backup/cluster.ts';
 import { benchBackups, benchRestore, benchWriting } from './backup/parts.ts';

@@ -1,8 +1,8 @@
-import type { Credential } from '../src/trust/catalog/credentials.ts';
-import type { Json } from '../src/core/json.ts';
-import type { StorageNodeJson } from '../src/core/api/rest-types.ts';
-import { withMysql } from '../src/engines/mysql/session/connection.ts';
-import { numberOf, type SqlSession } from '../src/engines/sql.ts';
+import type { Credential } from '../src/control/catalog/trust/credentials.ts';
+import type { Json } from '../src/base/core/json.ts';
+import type { StorageNodeJson } from '../src/base/core/api/rest-types.ts';
+import { withMysql } from '../src/base/engines/mysql/session/connection.ts';
+import { numberOf, type SqlSession } from '../src/base/engines/sql.ts';
 import type { BenchOptions } from './options.ts';
 import { roundsOf, shown, type Result } from './page/result.ts';
 import { BenchInstallation } from './support/installation.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { loadavg } from 'node:os';
-import { engineUser, findMysql, findPostgres } from '../src/engines/installation/installation.ts';
+import { engineUser, findMysql, findPostgres } from '../src/base/engines/installation/installation.ts';
 import { bareEngines, type BareTimes } from './cluster/bare-engines.ts';
 import type { BareInput } from './cluster/bare-server.ts';
 import { phaseTimes } from './cluster/phases.ts';

@@ -1,7 +1,7 @@
 import { chown, mkdir } from 'node:fs/promises';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { engineUser } from '../src/engines/installation/installation.ts';
+import { engineUser } from '../src/base/engines/installation/installation.ts';
 import { postgresWithExtension } from '../test/support/compute-engines.ts';
 import { Pgbench } from '../test/support/pgbench.ts';
 import {

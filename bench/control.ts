@@ -1,9 +1,9 @@
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ManagerClient } from '../src/client/manager.ts';
-import { sendSignal } from '../src/system/process-identity.ts';
-import { etcdOf } from '../src/leadership/etcd-member.ts';
+import { ManagerClient } from '../src/base/client/manager.ts';
+import { sendSignal } from '../src/base/system/process-identity.ts';
+import { etcdOf } from '../src/control/leadership/etcd-member.ts';
 import { ManagerOfSeveral, runJob } from '../test/support/managers/several-managers.ts';
 import { summary } from './failover/figures.ts';
 import { Writer, type WriteTarget } from './failover/writer.ts';

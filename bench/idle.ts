@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ManagerClient } from '../src/client/manager.ts';
-import { identityOf, type ProcessIdentity } from '../src/system/process-identity.ts';
-import { ensureHome, homeAt, type Home } from '../src/manager/home.ts';
-import { managerUrl, readHomeConfig } from '../src/manager/home-config.ts';
-import { readLiveProcess } from '../src/manager/process-file.ts';
+import { ManagerClient } from '../src/base/client/manager.ts';
+import { identityOf, type ProcessIdentity } from '../src/base/system/process-identity.ts';
+import { ensureHome, homeAt, type Home } from '../src/control/manager/home.ts';
+import { managerUrl, readHomeConfig } from '../src/control/manager/home-config.ts';
+import { readLiveProcess } from '../src/control/manager/process-file.ts';
 import { usageOf, type Usage } from './idle/process-usage.ts';
 import type { BenchOptions } from './options.ts';
 import { roundsOf, shown, type Result } from './page/result.ts';

@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { packageRoot } from '../src/system/package-root.ts';
+import { packageRoot } from '../src/base/system/package-root.ts';
 import { benches, partsOfDistributed } from './benches.ts';
 import { peerLogin, peerProcesses } from './distributed/peer.ts';
 import type { BenchOptions } from './options.ts';

@@ -1,9 +1,9 @@
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
-import type { Credential } from '../src/trust/catalog/credentials.ts';
-import type { HostPort } from '../src/core/model.ts';
-import type { MetadataNodeJson } from '../src/core/api/rest-types.ts';
+import type { Credential } from '../src/control/catalog/trust/credentials.ts';
+import type { HostPort } from '../src/base/core/model.ts';
+import type { MetadataNodeJson } from '../src/base/core/api/rest-types.ts';
 import { answered } from '../test/chaos/support/answered.ts';
 import { expectHealthy, isIdle } from '../test/support/healthy.ts';
 import { summary } from './failover/figures.ts';

@@ -1,7 +1,7 @@
 import { chown, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
-import { engineUser } from '../src/engines/installation/installation.ts';
+import { engineUser } from '../src/base/engines/installation/installation.ts';
 import { startPostgresIn, type PostgresServer } from '../test/support/postgres-process.ts';
 import { changes, inBlock, kinds, tables, truncation } from './migrations/changes.ts';
 import { Writers } from './migrations/writers.ts';

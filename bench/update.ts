@@ -1,9 +1,9 @@
 import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { installOlderMysql, mysqlOfTests, olderVersions } from '../scripts/setup/older-mysql.ts';
-import { findMysql, type MysqlInstallation } from '../src/engines/installation/installation.ts';
-import { withPostgres } from '../src/engines/postgres/connection.ts';
-import { numberOf } from '../src/engines/sql.ts';
+import { findMysql, type MysqlInstallation } from '../src/base/engines/installation/installation.ts';
+import { withPostgres } from '../src/base/engines/postgres/connection.ts';
+import { numberOf } from '../src/base/engines/sql.ts';
 import { ComputeTarget } from './failover/targets.ts';
 import { Writer } from './failover/writer.ts';
 import type { BenchOptions } from './options.ts';

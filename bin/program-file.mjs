@@ -12,5 +12,5 @@ const changedAt = (path) => statSync(inDist(path), { throwIfNoEntry: false })?.m
  */
 export function programFile() {
   const isCurrent = changedAt('program/kluster.js') > changedAt('.tsbuildinfo');
-  return inDist(isCurrent ? 'program/kluster.js' : 'src/cli/main.js').href;
+  return inDist(isCurrent ? 'program/kluster.js' : 'src/main/cli.js').href;
 }

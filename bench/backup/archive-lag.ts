@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { folderOf } from '../../src/backups/core/folders.ts';
-import { sharedAbort } from '../../src/core/shared-abort.ts';
-import { installationSecret } from '../../src/trust/manager/secrets.ts';
-import type { LogPiece } from '../../src/backups/vault/logs/log-piece.ts';
-import { LogStore } from '../../src/backups/vault/logs/log-store.ts';
-import { isRelayServer } from '../../src/backups/vault/logs/relay-server.ts';
-import { openVault } from '../../src/backups/vault/open-vault.ts';
+import { folderOf } from '../../src/base/core/backups/folders.ts';
+import { sharedAbort } from '../../src/base/core/shared-abort.ts';
+import { installationSecret } from '../../src/control/manager/secrets.ts';
+import type { LogPiece } from '../../src/features/backups/vault/logs/log-piece.ts';
+import { LogStore } from '../../src/features/backups/vault/logs/log-store.ts';
+import { isRelayServer } from '../../src/features/backups/vault/logs/relay-server.ts';
+import { openVault } from '../../src/features/backups/vault/open-vault.ts';
 import type { BenchInstallation } from '../support/installation.ts';
 import { meanwhile } from './meanwhile.ts';
 

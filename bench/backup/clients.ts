@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import type { SqlAddress } from '../../src/engines/sql.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import type { SqlAddress } from '../../src/base/engines/sql.ts';
 import { percentile } from '../support/statistics.ts';
 import { meanwhile } from './meanwhile.ts';
 

@@ -1,5 +1,5 @@
-import type { StorageNodeJson } from '../../src/core/api/rest-types.ts';
-import type { SqlAddress } from '../../src/engines/sql.ts';
+import type { StorageNodeJson } from '../../src/base/core/api/rest-types.ts';
+import type { SqlAddress } from '../../src/base/engines/sql.ts';
 import type { BenchInstallation } from '../support/installation.ts';
 import { managementOf } from '../support/management.ts';
 

@@ -2,10 +2,10 @@ import { execFile } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { MysqlInstallation } from '../../src/engines/installation/installation.ts';
-import type { EngineUser } from '../../src/system/engine-user.ts';
-import { pipePrograms, type PipedProgram } from '../../src/system/pipe-programs.ts';
-import type { SqlAddress } from '../../src/engines/sql.ts';
+import type { MysqlInstallation } from '../../src/base/engines/installation/installation.ts';
+import type { EngineUser } from '../../src/base/system/engine-user.ts';
+import { pipePrograms, type PipedProgram } from '../../src/base/system/pipe-programs.ts';
+import type { SqlAddress } from '../../src/base/engines/sql.ts';
 
 const run = promisify(execFile);
 const deadlineMs = 3_600_000;

@@ -1,9 +1,9 @@
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import { executedGtids } from '../../src/engines/mysql/replication/gtid.ts';
-import { textOf, type SqlAddress, type SqlSession } from '../../src/engines/sql.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import { executedGtids } from '../../src/base/engines/mysql/replication/gtid.ts';
+import { textOf, type SqlAddress, type SqlSession } from '../../src/base/engines/sql.ts';
 import type { BenchInstallation } from '../support/installation.ts';
 import { percentile } from '../support/statistics.ts';
 import type { Figures } from '../support/targets.ts';

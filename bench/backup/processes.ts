@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { hasCode } from '../../src/core/errors/has-code.ts';
+import { hasCode } from '../../src/base/core/errors/has-code.ts';
 
 /** A file of a process in /proc. Empty if the process has ended. */
 export async function readProcess(pid: number, file: string): Promise<string> {

@@ -1,6 +1,6 @@
 import { loadavg } from 'node:os';
-import { isDeadlineError, withDeadline } from '../../src/core/abort.ts';
-import { errorText } from '../../src/core/errors/kluster-error.ts';
+import { isDeadlineError, withDeadline } from '../../src/base/core/abort.ts';
+import { errorText } from '../../src/base/core/errors/kluster-error.ts';
 import { medians, rounded } from '../support/statistics.ts';
 import type { Figures } from '../support/targets.ts';
 

@@ -1,4 +1,4 @@
-import type { SqlSession } from '../../src/engines/sql.ts';
+import type { SqlSession } from '../../src/base/engines/sql.ts';
 
 /**
  * Content of a row of 1 KiB. Half of it compresses well, like normal texts and numbers.

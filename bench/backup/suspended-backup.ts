@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readCloneStatus } from '../../src/engines/mysql/replication/clone.ts';
-import { identityOf, sendSignal } from '../../src/system/process-identity.ts';
-import { numberOf, type SqlSession } from '../../src/engines/sql.ts';
+import { readCloneStatus } from '../../src/base/engines/mysql/replication/clone.ts';
+import { identityOf, sendSignal } from '../../src/base/system/process-identity.ts';
+import { numberOf, type SqlSession } from '../../src/base/engines/sql.ts';
 import type { Span } from './clients.ts';
 import { meanwhile } from './meanwhile.ts';
 import { imageProcessesOf } from './processes.ts';

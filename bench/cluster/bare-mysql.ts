@@ -1,12 +1,12 @@
 import type { ChildProcess } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
-import type { MysqlInstanceSpec } from '../../src/engines/mysql/spec.ts';
-import { instanceId } from '../../src/core/ids.ts';
-import type { HostPort } from '../../src/core/model.ts';
-import { mysqlLayout, type MysqlLayout } from '../../src/engines/mysql/layout.ts';
-import { mysqlOptionFile } from '../../src/engines/mysql/options.ts';
-import { withLocalSession } from '../../src/engines/mysql/session/session.ts';
-import { runProgram } from '../../src/system/run-program.ts';
+import type { MysqlInstanceSpec } from '../../src/base/engines/mysql/spec.ts';
+import { instanceId } from '../../src/base/core/ids.ts';
+import type { HostPort } from '../../src/base/core/model.ts';
+import { mysqlLayout, type MysqlLayout } from '../../src/base/engines/mysql/layout.ts';
+import { mysqlOptionFile } from '../../src/base/engines/mysql/options.ts';
+import { withLocalSession } from '../../src/base/engines/mysql/session/session.ts';
+import { runProgram } from '../../src/base/system/run-program.ts';
 import {
   bareDeadlineMs,
   endServer,

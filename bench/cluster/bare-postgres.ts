@@ -2,16 +2,16 @@ import type { ChildProcess } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { Client } from 'pg';
-import type { PostgresInstanceSpec } from '../../src/engines/postgres/spec.ts';
-import { instanceId } from '../../src/core/ids.ts';
+import type { PostgresInstanceSpec } from '../../src/base/engines/postgres/spec.ts';
+import { instanceId } from '../../src/base/core/ids.ts';
 import {
   localRole,
   postgresConfiguration,
   postgresHostAccess,
   postgresIdentities,
-} from '../../src/engines/postgres/configuration.ts';
-import { postgresLayout, type PostgresLayout } from '../../src/engines/postgres/layout.ts';
-import { runProgram } from '../../src/system/run-program.ts';
+} from '../../src/base/engines/postgres/configuration.ts';
+import { postgresLayout, type PostgresLayout } from '../../src/base/engines/postgres/layout.ts';
+import { runProgram } from '../../src/base/system/run-program.ts';
 import {
   bareDeadlineMs,
   endServer,

@@ -6,8 +6,8 @@ import type {
   EngineUser,
   MysqlInstallation,
   PostgresInstallation,
-} from '../../src/engines/installation/installation.ts';
-import { asUser, cleanEnvironment, type ProgramCommand } from '../../src/system/run-program.ts';
+} from '../../src/base/engines/installation/installation.ts';
+import { asUser, cleanEnvironment, type ProgramCommand } from '../../src/base/system/run-program.ts';
 
 /** A server without Kluster, as started by a script of a DBA, with the settings of Kluster. */
 export interface BareServer {

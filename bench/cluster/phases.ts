@@ -1,4 +1,4 @@
-import type { JobJson } from '../../src/core/api/rest-types.ts';
+import type { JobJson } from '../../src/base/core/api/rest-types.ts';
 
 interface Phase {
   readonly name: string;

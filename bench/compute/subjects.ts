@@ -1,7 +1,7 @@
 import { createWriteStream } from 'node:fs';
 import { createConnection, type Connection } from 'mysql2/promise';
 import { Client } from 'pg';
-import type { SqlAddress } from '../../src/engines/sql.ts';
+import type { SqlAddress } from '../../src/base/engines/sql.ts';
 import {
   startComputeEngines,
   postgresWithExtension,

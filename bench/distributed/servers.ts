@@ -1,6 +1,6 @@
 import { chown, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { engineUser } from '../../src/engines/installation/installation.ts';
+import { engineUser } from '../../src/base/engines/installation/installation.ts';
 import { startPostgresIn } from '../../test/support/postgres-process.ts';
 import { loginAt } from '../support/application.ts';
 import { BenchInstallation } from '../support/installation.ts';

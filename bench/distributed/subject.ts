@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { Client } from 'pg';
-import { findPostgres } from '../../src/engines/installation/installation.ts';
-import type { SqlAddress } from '../../src/engines/sql.ts';
-import type { ProgramCommand } from '../../src/system/run-program.ts';
+import { findPostgres } from '../../src/base/engines/installation/installation.ts';
+import type { SqlAddress } from '../../src/base/engines/sql.ts';
+import type { ProgramCommand } from '../../src/base/system/run-program.ts';
 import { Pgbench } from '../../test/support/pgbench.ts';
 
 /** An empty password leaves the search in ~/.pgpass or PGPASSFILE to the drivers. */

@@ -1,6 +1,6 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { runOrFail } from '../../src/setup/run-program.ts';
+import { runOrFail } from '../../src/control/setup/run-program.ts';
 import { PythonTools } from '../../test/support/python-tools.ts';
 
 /** The rows and the queries of TPC-H, from packages of PyPI. */

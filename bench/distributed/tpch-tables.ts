@@ -1,4 +1,4 @@
-import { findPostgres } from '../../src/engines/installation/installation.ts';
+import { findPostgres } from '../../src/base/engines/installation/installation.ts';
 import { createByHash, type Table } from './layout.ts';
 import { shardCount } from './servers.ts';
 import type { Schema, Subject } from './subject.ts';

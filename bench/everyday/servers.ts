@@ -1,8 +1,8 @@
 import { chown, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { engineUser } from '../../src/engines/installation/installation.ts';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import type { SqlAddress } from '../../src/engines/sql.ts';
+import { engineUser } from '../../src/base/engines/installation/installation.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import type { SqlAddress } from '../../src/base/engines/sql.ts';
 import { startComputeEngines } from '../../test/support/compute-engines.ts';
 import { startPostgresIn } from '../../test/support/postgres-process.ts';
 import { BenchInstallation } from '../support/installation.ts';

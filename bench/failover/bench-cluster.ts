@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
-import { clusterScope, type Credential } from '../../src/trust/catalog/credentials.ts';
-import { clusterId } from '../../src/core/ids.ts';
-import type { HaMode, HostPort } from '../../src/core/model.ts';
-import type { ClusterJson, ComputeNodeJson, StorageNodeJson } from '../../src/core/api/rest-types.ts';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import { groupMembers } from '../../src/engines/mysql/replication/group.ts';
-import { isSuperReadOnly } from '../../src/engines/mysql/replication/read-only.ts';
-import { readSemiSync } from '../../src/engines/mysql/replication/semi-sync.ts';
-import { numberOf, type SqlSession } from '../../src/engines/sql.ts';
+import { clusterScope, type Credential } from '../../src/control/catalog/trust/credentials.ts';
+import { clusterId } from '../../src/base/core/ids.ts';
+import type { HaMode, HostPort } from '../../src/base/core/model.ts';
+import type { ClusterJson, ComputeNodeJson, StorageNodeJson } from '../../src/base/core/api/rest-types.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import { groupMembers } from '../../src/base/engines/mysql/replication/group.ts';
+import { isSuperReadOnly } from '../../src/base/engines/mysql/replication/read-only.ts';
+import { readSemiSync } from '../../src/base/engines/mysql/replication/semi-sync.ts';
+import { numberOf, type SqlSession } from '../../src/base/engines/sql.ts';
 import { catalogAccount } from '../../test/support/catalog/catalog-account.ts';
 import type { BenchInstallation } from '../support/installation.ts';
 

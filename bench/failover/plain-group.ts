@@ -1,8 +1,8 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { engineUser, findMysql, findPostgres } from '../../src/engines/installation/installation.ts';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
+import { engineUser, findMysql, findPostgres } from '../../src/base/engines/installation/installation.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
 import {
   bootstrapGroup,
   encryptedGroup,
@@ -10,8 +10,8 @@ import {
   joinGroup,
   ownGroupState,
   prepareMember,
-} from '../../src/engines/mysql/replication/group.ts';
-import type { SqlSession } from '../../src/engines/sql.ts';
+} from '../../src/base/engines/mysql/replication/group.ts';
+import type { SqlSession } from '../../src/base/engines/sql.ts';
 import { configureLoopback } from '../../test/support/loopback.ts';
 import { BareMysql } from '../cluster/bare-mysql.ts';
 import { rounded } from '../support/statistics.ts';

@@ -1,4 +1,4 @@
-import type { StorageNodeJson } from '../../src/core/api/rest-types.ts';
+import type { StorageNodeJson } from '../../src/base/core/api/rest-types.ts';
 import type { MachineNetwork } from '../../test/support/machines/machine-network.ts';
 import type { BenchCluster } from './bench-cluster.ts';
 

@@ -1,11 +1,11 @@
 import { Client } from 'pg';
-import type { HostPort } from '../../src/core/model.ts';
+import type { HostPort } from '../../src/base/core/model.ts';
 import {
   closeMysql,
   MysqlSession,
   openMysql,
   type MysqlLink,
-} from '../../src/engines/mysql/session/connection.ts';
+} from '../../src/base/engines/mysql/session/connection.ts';
 import type { WriteTarget } from './writer.ts';
 
 /** In ms; how long an application with several server addresses waits for one before it tries the next. */

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
-import { hasCode } from '../../src/core/errors/has-code.ts';
-import { processTree, type ProcessIdentity } from '../../src/system/process-identity.ts';
+import { hasCode } from '../../src/base/core/errors/has-code.ts';
+import { processTree, type ProcessIdentity } from '../../src/base/system/process-identity.ts';
 
 /** Clock ticks per second in /proc/<pid>/stat. Linux always reports 100 to programs (USER_HZ). */
 export const ticksPerSecond = 100;

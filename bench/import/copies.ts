@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import type { JobJson } from '../../src/core/api/rest-types.ts';
-import type { SqlAddress } from '../../src/engines/sql.ts';
+import type { JobJson } from '../../src/base/core/api/rest-types.ts';
+import type { SqlAddress } from '../../src/base/engines/sql.ts';
 import type { Figures } from '../support/targets.ts';
 import { withClient, type Sides } from './sides.ts';
 

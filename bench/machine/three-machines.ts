@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
-import { ManagerClient } from '../../src/client/manager.ts';
-import type { Json } from '../../src/core/json.ts';
-import type { HostPort } from '../../src/core/model.ts';
-import type { ClusterJson, StatusJson } from '../../src/core/api/rest-types.ts';
-import { writeHomeConfig } from '../../src/manager/home-config.ts';
+import { ManagerClient } from '../../src/base/client/manager.ts';
+import type { Json } from '../../src/base/core/json.ts';
+import type { HostPort } from '../../src/base/core/model.ts';
+import type { ClusterJson, StatusJson } from '../../src/base/core/api/rest-types.ts';
+import { writeHomeConfig } from '../../src/control/manager/home-config.ts';
 import { answered } from '../../test/chaos/support/answered.ts';
 import { expectHealthy, isIdle } from '../../test/support/healthy.ts';
 import type { MachineNetwork } from '../../test/support/machines/machine-network.ts';

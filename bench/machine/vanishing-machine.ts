@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { packageRoot } from '../../src/system/package-root.ts';
-import { ensureHome, homeAt, type Home } from '../../src/manager/home.ts';
+import { packageRoot } from '../../src/base/system/package-root.ts';
+import { ensureHome, homeAt, type Home } from '../../src/control/manager/home.ts';
 import { leftProcesses } from '../../test/support/leftovers.ts';
 import type { MachineNetwork } from '../../test/support/machines/machine-network.ts';
 import { shareTemplates } from '../support/shared-templates.ts';

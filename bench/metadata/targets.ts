@@ -1,7 +1,7 @@
-import type { Credential } from '../../src/trust/catalog/credentials.ts';
-import { ManagerClient } from '../../src/client/manager.ts';
-import type { Json } from '../../src/core/json.ts';
-import type { HostPort } from '../../src/core/model.ts';
+import type { Credential } from '../../src/control/catalog/trust/credentials.ts';
+import { ManagerClient } from '../../src/base/client/manager.ts';
+import type { Json } from '../../src/base/core/json.ts';
+import type { HostPort } from '../../src/base/core/model.ts';
 import { ComputeTarget } from '../failover/targets.ts';
 import type { WriteTarget } from '../failover/writer.ts';
 

@@ -1,10 +1,10 @@
 import { Client } from 'pg';
-import type { Credential } from '../../src/trust/catalog/credentials.ts';
-import type { ClusterJson, JobJson, StorageNodeJson } from '../../src/core/api/rest-types.ts';
-import { until } from '../../src/core/timing.ts';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import { executedGtids, waitForGtids } from '../../src/engines/mysql/replication/gtid.ts';
-import type { SqlSession } from '../../src/engines/sql.ts';
+import type { Credential } from '../../src/control/catalog/trust/credentials.ts';
+import type { ClusterJson, JobJson, StorageNodeJson } from '../../src/base/core/api/rest-types.ts';
+import { until } from '../../src/base/core/timing.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import { executedGtids, waitForGtids } from '../../src/base/engines/mysql/replication/gtid.ts';
+import type { SqlSession } from '../../src/base/engines/sql.ts';
 import type { BenchInstallation } from '../support/installation.ts';
 import { managementOf } from '../support/management.ts';
 

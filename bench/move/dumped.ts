@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { pipeline } from 'node:stream/promises';
-import type { Credential } from '../../src/trust/catalog/credentials.ts';
-import type { HostPort } from '../../src/core/model.ts';
-import { findMysql } from '../../src/engines/installation/installation.ts';
+import type { Credential } from '../../src/control/catalog/trust/credentials.ts';
+import type { HostPort } from '../../src/base/core/model.ts';
+import { findMysql } from '../../src/base/engines/installation/installation.ts';
 
 export interface CopyOrder {
   readonly from: HostPort;

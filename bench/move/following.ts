@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { until } from '../../src/core/timing.ts';
-import { numberOf } from '../../src/engines/sql.ts';
+import { until } from '../../src/base/core/timing.ts';
+import { numberOf } from '../../src/base/engines/sql.ts';
 import { pgbenchAt } from '../support/application.ts';
 import type { Figures } from '../support/targets.ts';
 import type { MoveCluster } from './cluster.ts';

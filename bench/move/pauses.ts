@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import Value from 'typebox/value';
-import type { JobJson } from '../../src/core/api/rest-types.ts';
+import type { JobJson } from '../../src/base/core/api/rest-types.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ComputeTarget } from '../failover/targets.ts';
 import { Writer } from '../failover/writer.ts';

@@ -1,5 +1,5 @@
 import { mkdir } from 'node:fs/promises';
-import { engineUser, findMysql, findPostgres } from '../../src/engines/installation/installation.ts';
+import { engineUser, findMysql, findPostgres } from '../../src/base/engines/installation/installation.ts';
 import { BareMysql } from '../cluster/bare-mysql.ts';
 
 const account = { user: 'bench', password: 'An0ther-Secret' };

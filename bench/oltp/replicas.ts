@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ProcessIdentity } from '../../src/system/process-identity.ts';
+import type { ProcessIdentity } from '../../src/base/system/process-identity.ts';
 import { usageOf } from '../idle/process-usage.ts';
 
 const pauseMs = 200;

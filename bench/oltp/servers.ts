@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { identityOf, type ProcessIdentity } from '../../src/system/process-identity.ts';
+import { identityOf, type ProcessIdentity } from '../../src/base/system/process-identity.ts';
 import { connectTo } from '../support/application.ts';
 import type { BenchInstallation } from '../support/installation.ts';
 import { handMadeDatabase, startByHand } from './by-hand.ts';

@@ -1,6 +1,6 @@
 import { readdir, readFile, readlink } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hasCode } from '../../src/core/errors/has-code.ts';
+import { hasCode } from '../../src/base/core/errors/has-code.ts';
 import { statFields, ticksPerSecond } from '../idle/process-usage.ts';
 import { workspacePrefix } from '../support/workspace.ts';
 

@@ -4,7 +4,7 @@ import { availableParallelism, cpus, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { format, resolveConfig } from 'prettier';
-import { findMysql, findPostgres } from '../../src/engines/installation/installation.ts';
+import { findMysql, findPostgres } from '../../src/base/engines/installation/installation.ts';
 import { notMeasured, type Result } from './result.ts';
 import { percentOfCore, placeOf, sectionOf, withHeadline, withSection, type Run } from './sections.ts';
 

@@ -1,7 +1,7 @@
-import { clusterScope } from '../../src/trust/catalog/credentials.ts';
-import { clusterId } from '../../src/core/ids.ts';
-import { seal } from '../../src/trust/core/seal.ts';
-import type { SqlSession } from '../../src/engines/sql.ts';
+import { clusterScope } from '../../src/control/catalog/trust/credentials.ts';
+import { clusterId } from '../../src/base/core/ids.ts';
+import { seal } from '../../src/base/core/trust/seal.ts';
+import type { SqlSession } from '../../src/base/engines/sql.ts';
 import { agentPort, firstSqlPort, lastSqlPort, type Layout } from './layout.ts';
 
 /** Earlier machines have lower ids, e.g. the placeholder row. */

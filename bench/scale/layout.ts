@@ -1,5 +1,5 @@
-import { shardId, type ShardId } from '../../src/core/ids.ts';
-import type { HostPort } from '../../src/core/model.ts';
+import { shardId, type ShardId } from '../../src/base/core/ids.ts';
+import type { HostPort } from '../../src/base/core/model.ts';
 
 /**
  * Addresses of the simulated nodes. Machines are loopback addresses, and the nodes of a shard are on

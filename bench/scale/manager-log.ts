@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { isJsonObject } from '../../src/core/json.ts';
+import { isJsonObject } from '../../src/base/core/json.ts';
 import type { NodePlace } from './layout.ts';
 
 /** A log line of the manager about a changed shard state. */

@@ -1,4 +1,4 @@
-import { grantedTables } from '../../src/engines/mysql/accounts/compute-grants.ts';
+import { grantedTables } from '../../src/base/engines/mysql/accounts/compute-grants.ts';
 import type { Layout, NodePlace } from './layout.ts';
 import type { SimulatedResult } from './mysql-packets.ts';
 

@@ -1,8 +1,8 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AgentEvent, InstanceStanding, InstanceView } from '../../src/core/agent-protocol.ts';
-import { instanceId } from '../../src/core/ids.ts';
-import { colonAddress } from '../../src/core/model.ts';
-import { verifyRequest } from '../../src/trust/core/request-signature.ts';
+import type { AgentEvent, InstanceStanding, InstanceView } from '../../src/base/core/agent-protocol.ts';
+import { instanceId } from '../../src/base/core/ids.ts';
+import { colonAddress } from '../../src/base/core/model.ts';
+import { verifyRequest } from '../../src/base/core/trust/request-signature.ts';
 import { agentPort, type Layout, type NodePlace } from './layout.ts';
 
 const heartbeatMs = 500;

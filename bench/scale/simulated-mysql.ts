@@ -2,7 +2,7 @@ import { createServer, type Socket } from 'node:net';
 import { createSecureContext, TLSSocket, type SecureContext } from 'node:tls';
 import { firstSqlPort, nodesPerAgent, type Layout, type NodePlace } from './layout.ts';
 import { answerOf } from './mysql-answers.ts';
-import { sessionSettings } from '../../src/engines/mysql/session/session-settings.ts';
+import { sessionSettings } from '../../src/base/engines/mysql/session/session-settings.ts';
 import { fastLogin, greeting, ok, packets, prepared, refusal, resultSet } from './mysql-packets.ts';
 
 const command = { quit: 1, query: 3, prepare: 0x16, execute: 0x17, close: 0x19 } as const;

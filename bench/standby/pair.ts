@@ -1,5 +1,5 @@
 import type { Client } from 'pg';
-import type { JsonObject } from '../../src/core/json.ts';
+import type { JsonObject } from '../../src/base/core/json.ts';
 import type { SiteName } from '../../test/support/sites/site-network.ts';
 import { doneAt, type TwoSites } from '../../test/support/sites/two-sites.ts';
 import { connectTo } from '../support/application.ts';

@@ -1,5 +1,5 @@
 import { Client } from 'pg';
-import { findPostgres } from '../../src/engines/installation/installation.ts';
+import { findPostgres } from '../../src/base/engines/installation/installation.ts';
 import { Pgbench } from '../../test/support/pgbench.ts';
 
 const loginOf = (url: URL) => ({

@@ -4,7 +4,7 @@ import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { packageRoot } from '../../src/system/package-root.ts';
+import { packageRoot } from '../../src/base/system/package-root.ts';
 
 const program = join(packageRoot(), 'bin', 'kluster');
 const run = promisify(execFile);

@@ -1,8 +1,8 @@
-import { Catalog } from '../../src/catalog/catalog.ts';
-import { clusterScope, type Credential } from '../../src/trust/catalog/credentials.ts';
-import { MetadataDatabase } from '../../src/catalog/database/database.ts';
-import { clusterId } from '../../src/core/ids.ts';
-import { catalogKey, readMetadataCredentials } from '../../src/trust/manager/secrets.ts';
+import { Catalog } from '../../src/control/catalog/catalog.ts';
+import { clusterScope, type Credential } from '../../src/control/catalog/trust/credentials.ts';
+import { MetadataDatabase } from '../../src/control/catalog/database/database.ts';
+import { clusterId } from '../../src/base/core/ids.ts';
+import { catalogKey, readMetadataCredentials } from '../../src/control/manager/secrets.ts';
 import type { BenchInstallation } from './installation.ts';
 
 /** The manager's account on the storage nodes of a cluster, decrypted with the keys of its home. */

@@ -1,6 +1,6 @@
 import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Home } from '../../src/manager/home.ts';
+import type { Home } from '../../src/control/manager/home.ts';
 import { templateCache } from '../../test/support/template-cache.ts';
 
 /** All homes on a host use the same templates of data directories, which are kept between runs. */

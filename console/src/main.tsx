@@ -2,7 +2,7 @@ import { QueryClient, QueryClientProvider } from '@tanstack/react-query';
 import { RouterProvider } from '@tanstack/react-router';
 import { StrictMode, Suspense } from 'react';
 import { createRoot } from 'react-dom/client';
-import { KlusterError } from '../../src/client/index.ts';
+import { KlusterError } from '../../src/base/client/index.ts';
 import { SettingsProvider } from './data/settings.tsx';
 import { router } from './router.tsx';
 import './style.css';

@@ -1,25 +1,13 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { dirname, join, normalize } from 'node:path';
 import { calls, misplaced, modulesIn, type Reserved, type Sources } from './c-rules.ts';
-import {
-  circles,
-  crowded,
-  intoClosedLayers,
-  upward,
-  wingFaults,
-  withoutWings,
-  type ClosedLayers,
-  type References,
-  type Wings,
-} from './reference-rules.ts';
+import { circles, crowded, upward, type References } from './reference-rules.ts';
 
 /** A part of the sources whose folders are layers. */
 interface House {
   readonly root: string;
   /** From top to bottom. Files may refer only to their own layer and lower ones. */
   readonly layers: readonly string[];
-  readonly wings?: Wings;
-  readonly closed?: ClosedLayers;
   readonly filesPerFolder?: number;
   /** For sources in C. */
   readonly c?: {
@@ -40,33 +28,26 @@ const houses: readonly House[] = [
   {
     root: 'src',
     layers: [
-      'cli',
-      'setup',
-      'manager',
-      'leadership',
-      'http',
-      'missions',
-      'queries',
-      'ha',
-      'jobs',
-      'catalog',
+      'main',
+      'features',
+      'control/cli',
+      'control/setup',
+      'control/manager',
+      'control/leadership',
+      'control/http',
+      'control/missions',
+      'control/queries',
+      'control/ha',
+      'control/jobs',
+      'control/catalog',
       'agent',
-      'vault',
-      'engines',
-      'system',
-      'client',
-      'core',
+      'base/changes',
+      'base/vault',
+      'base/engines',
+      'base/system',
+      'base/client',
+      'base/core',
     ],
-    // A move copies from images, and a restore settles the moves that ran at the restored time.
-    wings: {
-      standby: ['moves', 'backups', 'trust'],
-      imports: ['moves', 'backups', 'trust'],
-      moves: ['backups', 'trust'],
-      backups: ['moves', 'trust'],
-      trust: [],
-    },
-    // The command starts and stops agents. The manager speaks HTTP with them, and embeds one for its metadata server.
-    closed: { agent: { users: ['cli'], entry: 'agent/embedded.ts' } },
     filesPerFolder: 40,
     files: /\.ts$/,
     reference: /\b(?:from|import)\s*\(?\s*'(\.[^']+)'/g,
@@ -78,7 +59,7 @@ const houses: readonly House[] = [
     files: /\.tsx?$/,
     reference: /\b(?:from|import)\s*\(?\s*'(\.[^']+)'/g,
     target: (file, reference) => normalize(join(dirname(file), reference)),
-    foundation: /^\.\.\/\.\.\/src\/(client|core|\w+\/core)\//,
+    foundation: /^\.\.\/\.\.\/src\/(base\/client|base\/core|features\/\w+\/core)\//,
     filesPerFolder: 40,
   },
   {
@@ -144,10 +125,9 @@ function referencesIn(sources: Sources, { reference, target, foundation, c }: Ho
 }
 
 async function faultsOf(house: House): Promise<readonly string[]> {
-  const { wings = {}, closed = {}, filesPerFolder = Infinity, c } = house;
+  const { filesPerFolder = Infinity, c } = house;
   const sources = await sourcesOf(house);
-  const written = referencesIn(sources, house);
-  const references = withoutWings(written, wings);
+  const references = referencesIn(sources, house);
   const graphs =
     c === undefined
       ? [references]
@@ -156,9 +136,7 @@ async function faultsOf(house: House): Promise<readonly string[]> {
     ...upward(references, house.layers),
     ...graphs.flatMap(circles),
     ...misplaced(sources, c?.reserved ?? []),
-    ...wingFaults(written, wings),
-    ...intoClosedLayers(references, closed),
-    ...crowded(written.keys(), filesPerFolder),
+    ...crowded(references.keys(), filesPerFolder),
   ].map((fault) => `${house.root}: ${fault}`);
 }
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { SetupError } from '../../src/setup/report.ts';
+import { SetupError } from '../../src/control/setup/report.ts';
 import { installCheckPackages } from '../setup/test-tools.ts';
 
 /** A tool that checks the sources. The check passes if it exits with status 0. */

@@ -3,16 +3,15 @@ import { dirname } from 'node:path';
 /** For each file the files that it refers to, as paths below the root. */
 export type References = ReadonlyMap<string, readonly string[]>;
 
-const topFolder = (path: string): string => path.slice(0, Math.max(0, path.indexOf('/')));
-
 /** References to a higher layer, or outside the root. `layers`: from top to bottom. */
 export function upward(references: References, layers: readonly string[]): readonly string[] {
+  const depthOf = (path: string): number => layers.findIndex((layer) => path.startsWith(`${layer}/`));
   return [...references].flatMap(([file, targets]) => {
-    const own = topFolder(file);
-    if (own !== '' && !layers.includes(own)) return [`${file}: ${own} is not in the list of layers`];
+    if (file.includes('/') && depthOf(file) < 0)
+      return [`${file}: ${dirname(file)} is not in the list of layers`];
     return targets.flatMap((target) => {
       if (target.startsWith('..')) return [`${file} refers to ${target}, which is outside`];
-      if (own === '' || layers.indexOf(topFolder(target)) >= layers.indexOf(own)) return [];
+      if (depthOf(target) >= depthOf(file)) return [];
       return [`${file} refers to ${target}, which is in a layer above it`];
     });
   });
@@ -71,51 +70,6 @@ function firstCircle(graph: ReadonlyMap<string, ReadonlySet<string>>): readonly 
     if (circle !== undefined) return circle;
   }
   return undefined;
-}
-
-/** The folders that hold one subject each, with the other wings that each may use. */
-export type Wings = Readonly<Record<string, readonly string[]>>;
-
-/**
- * A wing has the same folders as the house around it, and its files obey the rules of that place:
- * `backups/catalog/archives.ts` counts as `catalog/archives.ts (backups)`.
- */
-export function withoutWings(references: References, wings: Wings): References {
-  const placed = (path: string): string => {
-    const wing = topFolder(path);
-    return wing in wings ? `${path.slice(wing.length + 1)} (${wing})` : path;
-  };
-  return new Map([...references].map(([file, targets]) => [placed(file), targets.map(placed)]));
-}
-
-/** Files of a wing that are in no layer, and references to a wing that it may not use. */
-export function wingFaults(references: References, wings: Wings): readonly string[] {
-  return [...references].flatMap(([file, targets]) => {
-    const own = topFolder(file);
-    const allowed = wings[own];
-    if (allowed === undefined) return [];
-    if (!file.includes('/', own.length + 1)) return [`${file} is in no layer of its wing`];
-    return targets
-      .filter((target) => topFolder(target) in wings && ![own, ...allowed].includes(topFolder(target)))
-      .map((target) => `${file} refers to ${target}, which is in a wing that ${own} may not use`);
-  });
-}
-
-/** Layers whose files only `users` may refer to. All others know one file, the `entry`. */
-export type ClosedLayers = Readonly<
-  Record<string, { readonly users: readonly string[]; readonly entry: string }>
->;
-
-export function intoClosedLayers(references: References, closed: ClosedLayers): readonly string[] {
-  return [...references].flatMap(([file, targets]) =>
-    targets.flatMap((target) => {
-      const layer = topFolder(target);
-      const rule = closed[layer];
-      if (rule === undefined || target === rule.entry || [layer, ...rule.users].includes(topFolder(file)))
-        return [];
-      return [`${file} refers to ${target}, but may use ${layer} only through ${rule.entry}`];
-    }),
-  );
 }
 
 /** Folders with more files than the limit. Files in subfolders do not count. */

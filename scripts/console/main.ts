@@ -5,7 +5,7 @@ import { extname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { build } from 'vite';
-import { packageRoot } from '../../src/system/package-root.ts';
+import { packageRoot } from '../../src/base/system/package-root.ts';
 import { licencesOf } from '../program/licences.ts';
 import { writeBundled } from '../program/packages.ts';
 
@@ -22,7 +22,13 @@ const stamp = join(output, '.built-from');
 /** A digest of all sources of the console. */
 async function wanted(): Promise<string> {
   const hash = createHash('sha256').update(await readFile(join(root, 'package-lock.json')));
-  for (const folder of ['console', 'scripts/console', 'scripts/program', 'src/client', 'src/core']) {
+  for (const folder of [
+    'console',
+    'scripts/console',
+    'scripts/program',
+    'src/base/client',
+    'src/base/core',
+  ]) {
     const names = await readdir(join(root, folder), { recursive: true, withFileTypes: true });
     const files = names.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
     for (const file of files.sort()) hash.update(file.slice(root.length)).update(await readFile(file));

@@ -1,6 +1,6 @@
 import { chmod, lstat, lutimes, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { runOrFail } from '../../src/setup/run-program.ts';
+import { runOrFail } from '../../src/control/setup/run-program.ts';
 
 /** See deb-control(5). */
 export interface Control {

@@ -1,14 +1,14 @@
 import { copyFile, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { packageRoot } from '../../src/system/package-root.ts';
+import { packageRoot } from '../../src/base/system/package-root.ts';
 import {
   findOriginalPostgres,
   type PostgresInstallation,
-} from '../../src/engines/installation/installation.ts';
-import { libraryDirectory } from '../../src/engines/installation/postgres-extension.ts';
-import { majorOf } from '../../src/engines/installation/postgres-installation.ts';
-import { stageExtension } from '../../src/setup/compute-extension.ts';
-import { runOrFail } from '../../src/setup/run-program.ts';
+} from '../../src/base/engines/installation/installation.ts';
+import { libraryDirectory } from '../../src/base/engines/installation/postgres-extension.ts';
+import { majorOf } from '../../src/base/engines/installation/postgres-installation.ts';
+import { stageExtension } from '../../src/control/setup/compute-extension.ts';
+import { runOrFail } from '../../src/control/setup/run-program.ts';
 import { writeSbom } from '../sbom/sbom.ts';
 import { writeDeb } from './deb-file.ts';
 import { architectureOfThisMachine, whileStaging } from './staging.ts';

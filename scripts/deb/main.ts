@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { packageVersion } from '../../src/system/package-version.ts';
-import { packageRoot } from '../../src/system/package-root.ts';
-import { runOrFail } from '../../src/setup/run-program.ts';
+import { packageVersion } from '../../src/base/system/package-version.ts';
+import { packageRoot } from '../../src/base/system/package-root.ts';
+import { runOrFail } from '../../src/control/setup/run-program.ts';
 import { buildExtensionPackage } from './extension-package.ts';
 import { buildProgramPackage } from './program-package.ts';
 import { whileStaging } from './staging.ts';

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SetupError } from '../../src/setup/report.ts';
-import { runOrFail } from '../../src/setup/run-program.ts';
+import { SetupError } from '../../src/control/setup/report.ts';
+import { runOrFail } from '../../src/control/setup/run-program.ts';
 import type { Component } from '../sbom/sbom.ts';
 
 /** Debian 12 has Node.js 18, which is too old. So the package brings Node.js from the npm registry. */

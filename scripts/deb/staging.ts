@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { runOrFail } from '../../src/setup/run-program.ts';
+import { runOrFail } from '../../src/control/setup/run-program.ts';
 
 /** Runs `work` with an empty directory for the files of a package, and another one for temporary files. */
 export async function whileStaging<Result>(

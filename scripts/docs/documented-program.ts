@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
-import type { CliContext } from '../../src/cli/context.ts';
-import { jobCommands } from '../../src/cli/job-commands.ts';
-import { createProgram } from '../../src/cli/program.ts';
-import { processTerminal } from '../../src/cli/terminal.ts';
+import type { CliContext } from '../../src/control/cli/context.ts';
+import { jobCommands } from '../../src/main/commands.ts';
+import { createProgram } from '../../src/control/cli/program.ts';
+import { processTerminal } from '../../src/control/cli/terminal.ts';
+import { features } from '../../src/main/features.ts';
 
 const unused = (): never => {
   throw new Error('this program only describes its commands');
@@ -20,5 +21,5 @@ export function documentedProgram(): Command {
     startManager: unused,
     startAgent: unused,
   };
-  return createProgram(context);
+  return createProgram(context, features);
 }

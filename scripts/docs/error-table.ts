@@ -1,4 +1,4 @@
-import { errorCatalogue, type ErrorEntry } from '../../src/core/errors/catalogue.ts';
+import { errorCatalogue, type ErrorEntry } from '../../src/base/core/errors/catalogue.ts';
 
 const cell = (text: string): string => text.replaceAll('|', '\\|');
 

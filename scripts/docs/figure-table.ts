@@ -1,4 +1,4 @@
-import { figures, type Figure } from '../../src/core/figures.ts';
+import { figures, type Figure } from '../../src/base/core/figures.ts';
 
 const units: Readonly<Record<Figure['unit'], string>> = {
   count: 'number',

@@ -1,6 +1,6 @@
-import type { FieldMetadata } from '../../src/core/parameters/fields.ts';
-import { documentedJobTypes } from '../../src/http/job-types.ts';
-import { immediateJobs, missions } from '../../src/manager/job-types.ts';
+import type { FieldMetadata } from '../../src/base/core/parameters/fields.ts';
+import { documentedJobTypes } from '../../src/control/http/job-types.ts';
+import { immediateJobs, missions } from '../../src/main/job-types.ts';
 
 interface Documented {
   readonly jobType: string;
@@ -9,7 +9,7 @@ interface Documented {
   readonly paras: object;
 }
 
-/** A parameter's schema, with the keywords of `src/core/parameters/fields.ts`. */
+/** A parameter's schema, with the keywords of `src/base/core/parameters/fields.ts`. */
 interface ParameterSchema {
   readonly type?: string;
   readonly description?: string;

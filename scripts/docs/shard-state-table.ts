@@ -1,4 +1,4 @@
-import { shardStates } from '../../src/ha/diagnose/shard-states.ts';
+import { shardStates } from '../../src/control/ha/diagnose/shard-states.ts';
 
 /** The states of a shard, in the order in which they are checked. */
 export function shardStateTable(): string {

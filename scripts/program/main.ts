@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { packageRoot } from '../../src/system/package-root.ts';
+import { packageRoot } from '../../src/base/system/package-root.ts';
 import { joinModules } from './bundle.ts';
 
 /**
@@ -10,17 +10,25 @@ import { joinModules } from './bundle.ts';
  */
 const dist = join(packageRoot(), 'dist');
 const imageProcess = {
-  'image-process-main': join(dist, 'src', 'backups', 'agent', 'operations', 'image-process-main.js'),
+  'image-process-main': join(
+    dist,
+    'src',
+    'features',
+    'backups',
+    'agent',
+    'operations',
+    'image-process-main.js',
+  ),
 };
 const forTests = (name: string) => ({ [name]: join(dist, 'test', 'support', `${name}.js`) });
 
 await joinModules(
   {
-    kluster: join(dist, 'src', 'cli', 'main.js'),
+    kluster: join(dist, 'src', 'main', 'cli.js'),
     ...imageProcess,
   },
   join(dist, 'program'),
-  { client: join(dist, 'src', 'client', 'index.js') },
+  { client: join(dist, 'src', 'base', 'client', 'index.js') },
 );
 // Tests with faults start hundreds of managers and agents.
 await joinModules(

@@ -2,12 +2,12 @@ import { chmod, mkdir, mkdtemp, readdir, readFile, realpath, rm } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { errorText } from '../../src/core/errors/kluster-error.ts';
-import { findOriginalPostgres, findPostgres } from '../../src/engines/installation/installation.ts';
+import { errorText } from '../../src/base/core/errors/kluster-error.ts';
+import { findOriginalPostgres, findPostgres } from '../../src/base/engines/installation/installation.ts';
 import { preloadVariable, reportsVariable } from '../../test/support/sanitizer.ts';
-import { buildForTests } from '../../src/setup/compute-extension.ts';
-import { SetupError } from '../../src/setup/report.ts';
-import { runOrFail } from '../../src/setup/run-program.ts';
+import { buildForTests } from '../../src/control/setup/compute-extension.ts';
+import { SetupError } from '../../src/control/setup/report.ts';
+import { runOrFail } from '../../src/control/setup/run-program.ts';
 import { runExtensionTests } from '../test-postgres/extension-tests.ts';
 import { findingsIn } from './findings.ts';
 

@@ -1,5 +1,5 @@
-import { installParts } from '../../src/setup/install-parts.ts';
-import { allParts, missing, type Part, type PartState } from '../../src/setup/parts.ts';
+import { installParts } from '../../src/control/setup/install-parts.ts';
+import { allParts, missing, type Part, type PartState } from '../../src/control/setup/parts.ts';
 import { hasNewerPostgres, installNewerPostgres } from './newer-postgres.ts';
 import { hasOlderMysql, installOlderMysql } from './older-mysql.ts';
 import { installTestPackages, missingTestPackages } from './test-tools.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { enginesDirectory } from '../../src/engines/installation/installation.ts';
+import { enginesDirectory } from '../../src/base/engines/installation/installation.ts';
 import {
   majorOf,
   newestPostgres,
@@ -7,11 +7,11 @@ import {
   postgresIn,
   unpackedPostgres,
   type PostgresInstallation,
-} from '../../src/engines/installation/postgres-installation.ts';
-import { installExtensionInto, presentIn } from '../../src/setup/compute-extension.ts';
-import { presentPostgres } from '../../src/setup/postgres.ts';
-import { whileLocked } from '../../src/setup/setup-lock.ts';
-import { unpackPostgres } from '../../src/setup/unpacked-postgres.ts';
+} from '../../src/base/engines/installation/postgres-installation.ts';
+import { installExtensionInto, presentIn } from '../../src/control/setup/compute-extension.ts';
+import { presentPostgres } from '../../src/control/setup/postgres.ts';
+import { whileLocked } from '../../src/control/setup/setup-lock.ts';
+import { unpackPostgres } from '../../src/control/setup/unpacked-postgres.ts';
 
 /** Agents do not search here, so only one test uses the newer version. */
 const directory = (): string => join(enginesDirectory(), 'test-tools');

@@ -5,10 +5,10 @@ import {
   enginesDirectory,
   findMysql,
   type MysqlInstallation,
-} from '../../src/engines/installation/installation.ts';
-import { SetupError } from '../../src/setup/report.ts';
-import { runOrFail, runProgram } from '../../src/setup/run-program.ts';
-import { whileLocked } from '../../src/setup/setup-lock.ts';
+} from '../../src/base/engines/installation/installation.ts';
+import { SetupError } from '../../src/control/setup/report.ts';
+import { runOrFail, runProgram } from '../../src/control/setup/run-program.ts';
+import { whileLocked } from '../../src/control/setup/setup-lock.ts';
 
 /** Two patch releases of the oldest supported series. Debian has neither. They come without MySQL Router. */
 export const olderVersions = { oldest: '8.4.0', older: '8.4.2' } as const;

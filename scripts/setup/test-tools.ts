@@ -1,11 +1,11 @@
 import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { majorOf } from '../../src/engines/installation/postgres-installation.ts';
-import { aptInstall, hostPackagesLock, updateLists } from '../../src/setup/host-packages.ts';
-import { presentPostgres } from '../../src/setup/postgres.ts';
-import { SetupError } from '../../src/setup/report.ts';
-import { whileLocked } from '../../src/setup/setup-lock.ts';
+import { majorOf } from '../../src/base/engines/installation/postgres-installation.ts';
+import { aptInstall, hostPackagesLock, updateLists } from '../../src/control/setup/host-packages.ts';
+import { presentPostgres } from '../../src/control/setup/postgres.ts';
+import { SetupError } from '../../src/control/setup/report.ts';
+import { whileLocked } from '../../src/control/setup/setup-lock.ts';
 
 /** Programs that only tests and benchmarks need, with their Debian packages. */
 const tools = [

@@ -1,9 +1,9 @@
 import { access, mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { enginesDirectory } from '../../src/engines/installation/installation.ts';
-import { aptInstall, hostPackagesLock } from '../../src/setup/host-packages.ts';
-import { runOrFail, runProgram } from '../../src/setup/run-program.ts';
-import { whileLocked } from '../../src/setup/setup-lock.ts';
+import { enginesDirectory } from '../../src/base/engines/installation/installation.ts';
+import { aptInstall, hostPackagesLock } from '../../src/control/setup/host-packages.ts';
+import { runOrFail, runProgram } from '../../src/control/setup/run-program.ts';
+import { whileLocked } from '../../src/control/setup/setup-lock.ts';
 
 const downloadDeadlineMs = 15 * 60_000;
 const networkAdvice = 'Check the network and the package sources of this machine, then run setup again.';

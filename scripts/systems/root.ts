@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { runOrFail } from '../../src/setup/run-program.ts';
+import { runOrFail } from '../../src/control/setup/run-program.ts';
 
 const deadlineMs = 60 * 60_000;
 

@@ -1,5 +1,5 @@
 import Type, { type Static } from 'typebox';
-import { formatTable } from '../../src/cli/table.ts';
+import { formatTable } from '../../src/control/cli/table.ts';
 import type { Part } from './parts.ts';
 
 const Result = Type.Object({

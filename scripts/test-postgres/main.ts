@@ -1,4 +1,4 @@
-import { newestPostgres, oldestPostgres } from '../../src/engines/installation/postgres-installation.ts';
+import { newestPostgres, oldestPostgres } from '../../src/base/engines/installation/postgres-installation.ts';
 import { postgresOfTests } from '../setup/newer-postgres.ts';
 import { runExtensionTests } from './extension-tests.ts';
 

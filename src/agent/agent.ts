@@ -2,18 +2,18 @@ import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import fastify, { type FastifyError, type FastifyInstance } from 'fastify';
 import { pino, type Logger } from 'pino';
-import { defaultAgentPort } from '../core/agent-protocol.ts';
-import { agentTls, tlsKeyOf } from '../trust/core/agent-tls.ts';
-import { hasCode } from '../core/errors/has-code.ts';
-import { KlusterError, errorText, toKlusterError } from '../core/errors/kluster-error.ts';
-import { markOf } from '../trust/core/machine-keys.ts';
-import { colonAddress, type HostPort } from '../core/model.ts';
-import { AcceptedKeys } from '../trust/agent/accepted-keys.ts';
-import { requireSignatures } from '../trust/agent/authentication.ts';
-import { addCertificateRoutes } from '../trust/agent/certificate-routes.ts';
-import { certificateWatch } from '../trust/agent/certificate-watch.ts';
+import { defaultAgentPort } from '../base/core/agent-protocol.ts';
+import { agentTls, tlsKeyOf } from '../base/core/trust/agent-tls.ts';
+import { hasCode } from '../base/core/errors/has-code.ts';
+import { KlusterError, errorText, toKlusterError } from '../base/core/errors/kluster-error.ts';
+import { markOf } from '../base/core/trust/machine-keys.ts';
+import { colonAddress, type HostPort } from '../base/core/model.ts';
+import type { AgentFeature } from './feature.ts';
+import { AcceptedKeys } from './trust/accepted-keys.ts';
+import { requireSignatures } from './trust/authentication.ts';
+import { addCertificateRoutes } from './trust/certificate-routes.ts';
+import { certificateWatch } from './trust/certificate-watch.ts';
 import type { CgroupDriver } from './cgroup/driver.ts';
-import { copyExpiry } from '../backups/agent/copy-expiry.ts';
 import { ServerRoutine, type RoutineWork } from './server-routine.ts';
 import { EpochGuard } from './epoch-guard.ts';
 import { EventStreams } from './event-stream.ts';
@@ -22,16 +22,14 @@ import { Exporters } from './monitoring/exporters.ts';
 import { MachineMetrics } from './monitoring/machine-metrics.ts';
 import { MetricAccess } from './monitoring/metric-access.ts';
 import { addMetricRoutes } from './monitoring/routes.ts';
-import { operationKinds } from './operations/kinds.ts';
 import { Operations } from './operations/operations.ts';
 import { addOperationRoutes } from './operations/routes.ts';
-import { readKeys } from '../trust/agent/read-keys.ts';
+import { readKeys } from './trust/read-keys.ts';
 import { addRoutes } from './routes.ts';
 import { LiveFigures } from './series/live-figures.ts';
 import { SeriesRecorder } from './series/recorder.ts';
 import { addSeriesRoutes } from './series/routes.ts';
-import { TlsServer, type ServerIdentity } from '../trust/system/tls-server.ts';
-import { addVaultRoutes } from '../backups/agent/vault-routes.ts';
+import { TlsServer, type ServerIdentity } from '../base/system/tls-server.ts';
 import { addDiagnosticsRoutes } from './diagnostics/routes.ts';
 import type { HomeFiles } from './diagnostics/local-files.ts';
 
@@ -131,10 +129,10 @@ function describeThrown(thrown: FastifyError | Error): KlusterError {
 
 /**
  * Starts the agent of this machine: resumes the supervision of its instances, then serves the protocol of
- * `src/core/agent-protocol.ts`.
+ * `src/base/core/agent-protocol.ts`.
  * @throws KlusterError port_busy, internal (state directory in use), configuration (keys unreadable)
  */
-export async function startAgent(options: AgentOptions): Promise<Agent> {
+export async function serveAgent(options: AgentOptions, features: readonly AgentFeature[]): Promise<Agent> {
   const { hostaddr, stateDirectory } = options;
   const logger = options.logger ?? pino({ level: 'silent' });
   const { keys: given, installationSecret } = await readKeys(options.secretFile, hostaddr);
@@ -147,14 +145,15 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const epochs = await EpochGuard.open(join(stateDirectory, 'epoch'));
   const operations = await Operations.open({
     directory: join(stateDirectory, 'operations'),
-    kinds: operationKinds,
+    kinds: features.flatMap((feature) => feature.operations),
     instances,
     ...secrets,
     logger,
   });
   const streams = new EventStreams(instances);
   const watch = new ServerRoutine(certificateWatch, instances, logger);
-  const routines = [optionsUpdate, copyExpiry].map((work) => new ServerRoutine(work, instances, logger));
+  const works = [optionsUpdate, ...features.flatMap((feature) => feature.routines ?? [])];
+  const routines = works.map((work) => new ServerRoutine(work, instances, logger));
   const access = await MetricAccess.open({
     file: join(stateDirectory, 'figure-readers'),
     secret: keys.storage,
@@ -188,7 +187,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     const about = { hostaddr, version: options.version ?? 'unknown', startedAt: new Date(), stateDirectory };
     addRoutes(server, { ...about, instances, exporters, streams, secret: keys.storage });
     addCertificateRoutes(server, { machine: instances.engines.certificate, watch, keys });
-    addVaultRoutes(server, keys.storage);
+    for (const add of features.flatMap(({ routes = [] }) => routes)) add(server, keys.storage);
     addOperationRoutes(server, operations);
     addMetricRoutes(server, { instances, access, machine, hostaddr, stateDirectory });
     addSeriesRoutes(server, { recorder, live: new LiveFigures(instances) });

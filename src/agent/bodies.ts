@@ -2,11 +2,11 @@ import { isIP } from 'node:net';
 import { isAbsolute, normalize } from 'node:path';
 import Type, { type Static, type TSchema } from 'typebox';
 import Value from 'typebox/value';
-import type { InstanceSpec } from '../core/agent-protocol.ts';
-import { violationsError, throwIfAny, type Violation } from '../core/errors/kluster-error.ts';
-import { isJsonObject } from '../core/json.ts';
-import type { HostPort } from '../core/model.ts';
-import { shownValue } from '../core/parameters/parse.ts';
+import type { InstanceSpec } from '../base/core/agent-protocol.ts';
+import { violationsError, throwIfAny, type Violation } from '../base/core/errors/kluster-error.ts';
+import { isJsonObject } from '../base/core/json.ts';
+import type { HostPort } from '../base/core/model.ts';
+import { shownValue } from '../base/core/parameters/parse.ts';
 import {
   baseDirectory,
   cpuLimit,
@@ -14,8 +14,8 @@ import {
   portNumber,
   sealedAccounts,
   versionNumber,
-} from '../engines/instance-spec.ts';
-import { engineKinds } from '../engines/registry.ts';
+} from '../base/engines/instance-spec.ts';
+import { engineKinds } from '../base/engines/registry.ts';
 
 /**
  * Schemas of request bodies. Rules that JSON Schema cannot express are checked by the `…Breaks` functions

@@ -1,25 +1,16 @@
 /**
- * The agent's only entry for the manager, which runs its own metadata server: an agent without HTTP, in the process
+ * For the manager, which runs its own metadata server: an agent without HTTP, in the process
  * of its user.
  */
 import { join } from 'node:path';
 import type { Logger } from 'pino';
-import { copyExpiry } from '../backups/agent/copy-expiry.ts';
-import type { OperationHost } from '../client/agent-operation.ts';
-import { certificateWatch } from '../trust/agent/certificate-watch.ts';
+import type { OperationHost } from '../base/client/agent-operation.ts';
+import type { AgentFeature } from './feature.ts';
+import { certificateWatch } from './trust/certificate-watch.ts';
 import { Instances, type InstancesOptions } from './instances/instances.ts';
-import { operationKinds } from './operations/kinds.ts';
-import type { OperationKind } from './operations/operation.ts';
 import { Operations } from './operations/operations.ts';
 import { ServerRoutine } from './server-routine.ts';
-import type { AgentDescription } from '../core/agent-protocol.ts';
-
-// For operations that need the catalog, which is above the agent.
-export { withPastServer, type PastServer } from '../backups/agent/operations/past-server.ts';
-export { defineOperation } from './operations/operation.ts';
-
-// For diagnostics, which must also work while no agent runs.
-export { localFiles } from './diagnostics/local-files.ts';
+import type { AgentDescription } from '../base/core/agent-protocol.ts';
 
 export type LocalServers = Pick<
   Instances,
@@ -33,7 +24,7 @@ export interface EmbeddedAgent {
   /** Returns when all servers that answer use the installed certificate. */
   useCertificate(): Promise<void>;
   /** Call it once, when the servers run: interrupted operations continue at once. */
-  openOperations(moreKinds: readonly OperationKind[]): Promise<Omit<OperationHost, 'seal' | 'unseal'>>;
+  openOperations(features: readonly AgentFeature[]): Promise<Omit<OperationHost, 'seal' | 'unseal'>>;
   /** Ends the supervision; the servers keep running. */
   close(): Promise<void>;
 }
@@ -50,17 +41,19 @@ export async function embedAgent(
     certificate: instances.engines.certificate,
     engines: () => instances.engines.versions(),
     useCertificate: () => watch.check(),
-    async openOperations(moreKinds) {
+    async openOperations(features) {
       const operations = await Operations.open({
         directory: join(stateDirectory, 'operations'),
-        kinds: [...operationKinds, ...moreKinds],
+        kinds: features.flatMap((feature) => feature.operations),
         instances,
         secret,
         logger,
       });
-      const expiry = new ServerRoutine(copyExpiry, instances, logger);
+      const routines = features
+        .flatMap((feature) => feature.routines ?? [])
+        .map((work) => new ServerRoutine(work, instances, logger));
       closeOperations = async () => {
-        await expiry.stop();
+        for (const routine of routines) await routine.stop();
         await operations.close();
       };
       return {

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
-import { unlessMissing } from '../core/errors/has-code.ts';
-import { KlusterError } from '../core/errors/kluster-error.ts';
-import { replaceFile } from '../system/replace-file.ts';
+import { unlessMissing } from '../base/core/errors/has-code.ts';
+import { KlusterError } from '../base/core/errors/kluster-error.ts';
+import { replaceFile } from '../base/system/replace-file.ts';
 
 /** Refuses managers that no longer lead. A new epoch is stored on disk before it is used. */
 export class EpochGuard {

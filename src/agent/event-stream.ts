@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http';
-import type { AgentEvent } from '../core/agent-protocol.ts';
+import type { AgentEvent } from '../base/core/agent-protocol.ts';
 import type { Instances } from './instances/instances.ts';
 import { CpuMeter, readMemory } from './machine-load.ts';
 

@@ -2,12 +2,12 @@ import { mkdir, readFile, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import Type from 'typebox';
 import Value from 'typebox/value';
-import type { InstanceSpec } from '../core/agent-protocol.ts';
-import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
-import { instanceId, type InstanceId } from '../core/ids.ts';
-import { syncDirectory } from '../system/file-tree.ts';
-import { cpuLimit } from '../engines/instance-spec.ts';
-import { replaceFile } from '../system/replace-file.ts';
+import type { InstanceSpec } from '../base/core/agent-protocol.ts';
+import { KlusterError, errorText } from '../base/core/errors/kluster-error.ts';
+import { instanceId, type InstanceId } from '../base/core/ids.ts';
+import { syncDirectory } from '../base/system/file-tree.ts';
+import { cpuLimit } from '../base/engines/instance-spec.ts';
+import { replaceFile } from '../base/system/replace-file.ts';
 import { parseSpec } from './bodies.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises';
-import type { PathSpace } from '../core/agent-protocol.ts';
-import { makeBaseDirectory } from '../system/file-tree.ts';
+import type { PathSpace } from '../base/core/agent-protocol.ts';
+import { makeBaseDirectory } from '../base/system/file-tree.ts';
 
 const mebibyte = 1024 * 1024;
 

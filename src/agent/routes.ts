@@ -1,12 +1,12 @@
 import { machine } from 'node:os';
 import type { FastifyInstance } from 'fastify';
-import type { AgentDescription, InstanceSpec, MachineStats } from '../core/agent-protocol.ts';
-import { snapshotDeadlineMs } from '../core/definition-snapshot.ts';
-import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
-import { instanceId, type InstanceId } from '../core/ids.ts';
-import { instanceSize } from '../engines/instance-spec.ts';
-import { readPart } from '../system/plain-file.ts';
-import { seal } from '../trust/core/seal.ts';
+import type { AgentDescription, InstanceSpec, MachineStats } from '../base/core/agent-protocol.ts';
+import { snapshotDeadlineMs } from '../base/core/definition-snapshot.ts';
+import { KlusterError, errorText } from '../base/core/errors/kluster-error.ts';
+import { instanceId, type InstanceId } from '../base/core/ids.ts';
+import { instanceSize } from '../base/engines/instance-spec.ts';
+import { readPart } from '../base/system/plain-file.ts';
+import { seal } from '../base/core/trust/seal.ts';
 import {
   AccountsBody,
   CpuLimitRequest,
@@ -31,9 +31,9 @@ import type { Instances } from './instances/instances.ts';
 import type { Exporters } from './monitoring/exporters.ts';
 import { CpuMeter, readMemory } from './machine-load.ts';
 import { pathSpace, preparedPathSpaces } from './path-space.ts';
-import { tableFilesOf } from '../moves/agent/operations/table-files-of.ts';
-import { busyPorts } from '../system/ports.ts';
-import { reached } from '../system/reach.ts';
+import { tableFilesOf } from './instances/table-files-of.ts';
+import { busyPorts } from '../base/system/ports.ts';
+import { reached } from '../base/system/reach.ts';
 import { refusedPaths } from './instances/refused-paths.ts';
 
 export interface RouteOptions {
@@ -187,7 +187,7 @@ function machineRoutes(server: FastifyInstance, options: RouteOptions): void {
   });
 }
 
-/** The routes of `src/core/agent-protocol.ts`. */
+/** The routes of `src/base/core/agent-protocol.ts`. */
 export function addRoutes(server: FastifyInstance, options: RouteOptions): void {
   instanceRoutes(server, options);
   machineRoutes(server, options);

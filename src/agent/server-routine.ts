@@ -1,9 +1,9 @@
 import type { Logger } from 'pino';
-import { withDeadline } from '../core/abort.ts';
-import type { InstanceView } from '../core/agent-protocol.ts';
-import { errorText } from '../core/errors/kluster-error.ts';
-import type { EngineInstance } from '../engines/engine.ts';
-import { startPeriodic, type Periodic } from '../system/periodic.ts';
+import { withDeadline } from '../base/core/abort.ts';
+import type { InstanceView } from '../base/core/agent-protocol.ts';
+import { errorText } from '../base/core/errors/kluster-error.ts';
+import type { EngineInstance } from '../base/engines/engine.ts';
+import { startPeriodic, type Periodic } from '../base/system/periodic.ts';
 import type { Instances } from './instances/instances.ts';
 
 export interface RoutineWork {

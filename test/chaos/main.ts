@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { chown } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
 import { withWorkspace } from '../../bench/support/workspace.ts';
-import { engineUser } from '../../src/engines/installation/installation.ts';
+import { engineUser } from '../../src/base/engines/installation/installation.ts';
 import { chaos } from './support/chaos-run.ts';
 import { missionCases } from './support/mission-cases.ts';
 import { chosen, tally } from './support/deck.ts';

@@ -2,9 +2,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { open, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { PostgresInstallation } from '../../src/engines/installation/installation.ts';
-import { cleanEnvironment } from '../../src/system/run-program.ts';
-import type { SqlAddress } from '../../src/engines/sql.ts';
+import type { PostgresInstallation } from '../../src/base/engines/installation/installation.ts';
+import { cleanEnvironment } from '../../src/base/system/run-program.ts';
+import type { SqlAddress } from '../../src/base/engines/sql.ts';
 import type { RegressionTests } from './sources.ts';
 
 export const regressionDatabase = 'regression';

@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { findPostgres } from '../../src/engines/installation/installation.ts';
-import type { SqlAddress } from '../../src/engines/sql.ts';
+import { findPostgres } from '../../src/base/engines/installation/installation.ts';
+import type { SqlAddress } from '../../src/base/engines/sql.ts';
 import { definitionDifferences, withNodeFromSnapshot } from '../support/sql-cases/same-definitions.ts';
 import { detailsOf, judgeFile, resultOf } from './judge-file.ts';
 import { Judge } from './judge.ts';

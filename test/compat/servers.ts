@@ -2,10 +2,10 @@ import { chown, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Client } from 'pg';
 import { withWorkspace } from '../../bench/support/workspace.ts';
-import { engineUser } from '../../src/engines/installation/installation.ts';
-import { withPostgres } from '../../src/engines/postgres/connection.ts';
-import { awaitDefinitions } from '../../src/engines/postgres/definitions.ts';
-import type { SqlAddress } from '../../src/engines/sql.ts';
+import { engineUser } from '../../src/base/engines/installation/installation.ts';
+import { withPostgres } from '../../src/base/engines/postgres/connection.ts';
+import { awaitDefinitions } from '../../src/base/engines/postgres/definitions.ts';
+import type { SqlAddress } from '../../src/base/engines/sql.ts';
 import {
   computeNodeSettings,
   joinComputeNode,

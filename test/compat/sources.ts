@@ -1,13 +1,13 @@
 import { access, mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { PrivateApt } from '../../src/setup/private-apt.ts';
-import { runOrFail } from '../../src/setup/run-program.ts';
+import { PrivateApt } from '../../src/control/setup/private-apt.ts';
+import { runOrFail } from '../../src/control/setup/run-program.ts';
 import {
   enginesDirectory,
   findOriginalPostgres,
   type PostgresInstallation,
-} from '../../src/engines/installation/installation.ts';
-import { majorOf } from '../../src/engines/installation/postgres-installation.ts';
+} from '../../src/base/engines/installation/installation.ts';
+import { majorOf } from '../../src/base/engines/installation/postgres-installation.ts';
 
 /** The release of Debian that has the sources of a PostgreSQL version. */
 const suites: Readonly<Record<number, string>> = { 15: 'bookworm', 17: 'trixie', 18: 'sid' };

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { ClusterMapJson, StorageNodeMapJson } from '../../src/core/api/rest-types.ts';
+import type { ClusterMapJson, StorageNodeMapJson } from '../../src/base/core/api/rest-types.ts';
 import { TestBrowser, type PageSettings } from '../support/browser.ts';
 import { CatalogProbe } from '../support/catalog/catalog-probe.ts';
 import { awaitHealth, seenHealth, watchHealth } from '../support/shards/health-watch.ts';

@@ -6,7 +6,7 @@ import Type from 'typebox';
 import Value from 'typebox/value';
 import { expect, test } from 'vitest';
 import { describePackage } from '../../scripts/program/packages.ts';
-import { packageRoot } from '../../src/system/package-root.ts';
+import { packageRoot } from '../../src/base/system/package-root.ts';
 
 const Sbom = Type.Object({
   components: Type.Array(Type.Object({ name: Type.String(), version: Type.String() })),

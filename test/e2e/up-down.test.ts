@@ -7,19 +7,19 @@ import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { readDefinitions } from '../../src/catalog/logs/definitions.ts';
-import { serverAccess } from '../../src/cli/server-access.ts';
-import { clusterId } from '../../src/core/ids.ts';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import { knownTls } from '../../src/trust/manager/server-authority.ts';
-import type { StatusJson } from '../../src/core/api/rest-types.ts';
-import { ensureHome, homeAt } from '../../src/manager/home.ts';
-import { readHomeConfig, writeHomeConfig, type HomeConfig } from '../../src/manager/home-config.ts';
+import { readDefinitions } from '../../src/control/catalog/logs/definitions.ts';
+import { serverAccess } from '../../src/control/cli/server-access.ts';
+import { clusterId } from '../../src/base/core/ids.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import { knownTls } from '../../src/control/manager/server-authority.ts';
+import type { StatusJson } from '../../src/base/core/api/rest-types.ts';
+import { ensureHome, homeAt } from '../../src/control/manager/home.ts';
+import { readHomeConfig, writeHomeConfig, type HomeConfig } from '../../src/control/manager/home-config.ts';
 import { kluster, status, succeeds } from '../support/command-line.ts';
 import { diagnostics, leaks, secretsOf } from '../support/api/diagnostics-archive.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 import { templateCache } from '../support/template-cache.ts';
-import { recordFileOf } from '../../src/manager/process-file.ts';
+import { recordFileOf } from '../../src/control/manager/process-file.ts';
 
 const hostaddr = '127.0.6.21';
 

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, expect, test, vi } from 'vitest';
-import { packageRoot } from '../../src/system/package-root.ts';
+import { packageRoot } from '../../src/base/system/package-root.ts';
 import { makeFirstInstallation } from '../support/first-installation.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 

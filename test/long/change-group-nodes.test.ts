@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { clusterScope, type Credential } from '../../src/trust/catalog/credentials.ts';
-import { clusterId } from '../../src/core/ids.ts';
-import type { StorageNodeJson } from '../../src/core/api/rest-types.ts';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import { numberOf, type SqlRow } from '../../src/engines/sql.ts';
+import { clusterScope, type Credential } from '../../src/control/catalog/trust/credentials.ts';
+import { clusterId } from '../../src/base/core/ids.ts';
+import type { StorageNodeJson } from '../../src/base/core/api/rest-types.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import { numberOf, type SqlRow } from '../../src/base/engines/sql.ts';
 import { CatalogProbe } from '../support/catalog/catalog-probe.ts';
 import { expectHealthy } from '../support/healthy.ts';
 import { TestInstallation } from '../support/installation.ts';

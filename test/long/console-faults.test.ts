@@ -1,7 +1,11 @@
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { ClusterMapJson, KnownNodeJson, StorageNodeMapJson } from '../../src/core/api/rest-types.ts';
+import type {
+  ClusterMapJson,
+  KnownNodeJson,
+  StorageNodeMapJson,
+} from '../../src/base/core/api/rest-types.ts';
 import { TestBrowser, type PageSettings } from '../support/browser.ts';
 import { eventually } from '../support/catalog/catalog-probe.ts';
 import { whileFrozen } from '../support/clusters/frozen-postgres.ts';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { isJsonObject, type Json, type JsonObject } from '../../src/core/json.ts';
-import { withPostgres } from '../../src/engines/postgres/connection.ts';
-import { readHomeConfig, writeHomeConfig } from '../../src/manager/home-config.ts';
+import { isJsonObject, type Json, type JsonObject } from '../../src/base/core/json.ts';
+import { withPostgres } from '../../src/base/engines/postgres/connection.ts';
+import { readHomeConfig, writeHomeConfig } from '../../src/control/manager/home-config.ts';
 import { CatalogProbe } from '../support/catalog/catalog-probe.ts';
 import { readJobPage, type ChangingJob } from '../support/api/console-job-pages.ts';
 import { readClusterPage } from '../support/fakes/console-model.ts';

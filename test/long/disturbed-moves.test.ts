@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { HaMode } from '../../src/core/model.ts';
-import type { ClusterJson, JobJson } from '../../src/core/api/rest-types.ts';
-import { withPostgres } from '../../src/engines/postgres/connection.ts';
-import { numberOf, type SqlSession } from '../../src/engines/sql.ts';
+import type { HaMode } from '../../src/base/core/model.ts';
+import type { ClusterJson, JobJson } from '../../src/base/core/api/rest-types.ts';
+import { withPostgres } from '../../src/base/engines/postgres/connection.ts';
+import { numberOf, type SqlSession } from '../../src/base/engines/sql.ts';
 import { CatalogProbe, eventually } from '../support/catalog/catalog-probe.ts';
 import { expectHealthy, isIdle } from '../support/healthy.ts';
 import { TestInstallation } from '../support/installation.ts';

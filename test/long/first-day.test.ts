@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { StatusJson } from '../../src/core/api/rest-types.ts';
-import { findPostgres } from '../../src/engines/installation/installation.ts';
+import type { StatusJson } from '../../src/base/core/api/rest-types.ts';
+import { findPostgres } from '../../src/base/engines/installation/installation.ts';
 import { cloneInto, installMs, runIn } from '../support/clone.ts';
 import { startPostgresServer } from '../support/postgres-server.ts';
 import { ownDirectory } from '../support/scratch.ts';

@@ -3,26 +3,26 @@ import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { clusterScope } from '../../src/trust/catalog/credentials.ts';
-import { GtidSet } from '../../src/core/gtid-set.ts';
-import { clusterId } from '../../src/core/ids.ts';
-import type { StorageNodeJson } from '../../src/core/api/rest-types.ts';
-import { sharedAbort } from '../../src/core/shared-abort.ts';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import { groupChannel, leaveGroup, ownGroupState } from '../../src/engines/mysql/replication/group.ts';
-import { executedGtids } from '../../src/engines/mysql/replication/gtid.ts';
-import { logsOnDisk, relayLogsOnDisk } from '../../src/engines/mysql/replication/logs-on-disk.ts';
+import { clusterScope } from '../../src/control/catalog/trust/credentials.ts';
+import { GtidSet } from '../../src/base/core/gtid-set.ts';
+import { clusterId } from '../../src/base/core/ids.ts';
+import type { StorageNodeJson } from '../../src/base/core/api/rest-types.ts';
+import { sharedAbort } from '../../src/base/core/shared-abort.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import { groupChannel, leaveGroup, ownGroupState } from '../../src/base/engines/mysql/replication/group.ts';
+import { executedGtids } from '../../src/base/engines/mysql/replication/gtid.ts';
+import { logsOnDisk, relayLogsOnDisk } from '../../src/base/engines/mysql/replication/logs-on-disk.ts';
 import {
   isSuperReadOnly,
   makeReadOnly,
   makeWritable,
-} from '../../src/engines/mysql/replication/read-only.ts';
-import { textOf, type SqlSession } from '../../src/engines/sql.ts';
-import { LogArchiver } from '../../src/backups/vault/logs/log-archiver.ts';
-import { LogStore } from '../../src/backups/vault/logs/log-store.ts';
-import { RelayArchiver } from '../../src/backups/vault/logs/relay-archiver.ts';
-import { planReplay } from '../../src/backups/vault/logs/replay-plan.ts';
-import { openVault } from '../../src/backups/vault/open-vault.ts';
+} from '../../src/base/engines/mysql/replication/read-only.ts';
+import { textOf, type SqlSession } from '../../src/base/engines/sql.ts';
+import { LogArchiver } from '../../src/features/backups/vault/logs/log-archiver.ts';
+import { LogStore } from '../../src/features/backups/vault/logs/log-store.ts';
+import { RelayArchiver } from '../../src/features/backups/vault/logs/relay-archiver.ts';
+import { planReplay } from '../../src/features/backups/vault/logs/replay-plan.ts';
+import { openVault } from '../../src/features/backups/vault/open-vault.ts';
 import { Disk } from '../chaos/support/disk.ts';
 import { whyNot } from '../chaos/support/possible.ts';
 import { TestInstallation } from '../support/installation.ts';

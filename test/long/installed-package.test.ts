@@ -1,7 +1,7 @@
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { packageVersion } from '../../src/system/package-version.ts';
+import { packageVersion } from '../../src/base/system/package-version.ts';
 import { cloneInto, installMs, runIn } from '../support/clone.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 

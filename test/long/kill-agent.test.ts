@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import type { JobJson } from '../../src/core/api/rest-types.ts';
+import type { JobJson } from '../../src/base/core/api/rest-types.ts';
 import { CatalogProbe } from '../support/catalog/catalog-probe.ts';
 import { ProcessInstallation } from '../support/installation-process.ts';
 import { leftProcesses, type LeftProcess } from '../support/leftovers.ts';

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { SqlRow } from '../../src/engines/sql.ts';
+import type { SqlRow } from '../../src/base/engines/sql.ts';
 import { CatalogProbe, eventually } from '../support/catalog/catalog-probe.ts';
 import { TestInstallation } from '../support/installation.ts';
 import { scratchDirectory } from '../support/scratch.ts';

@@ -4,14 +4,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { isNewestPostgresUsed, newerPostgres } from '../../scripts/setup/newer-postgres.ts';
-import type { ComputeNodeJson } from '../../src/core/api/rest-types.ts';
+import type { ComputeNodeJson } from '../../src/base/core/api/rest-types.ts';
 import {
   findMysql,
   findPostgres,
   type PostgresInstallation,
-} from '../../src/engines/installation/installation.ts';
-import { majorOf } from '../../src/engines/installation/postgres-installation.ts';
-import { ensureHome, homeAt } from '../../src/manager/home.ts';
+} from '../../src/base/engines/installation/installation.ts';
+import { majorOf } from '../../src/base/engines/installation/postgres-installation.ts';
+import { ensureHome, homeAt } from '../../src/control/manager/home.ts';
 import { kluster, status, succeeds } from '../support/command-line.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 import { templateCache } from '../support/template-cache.ts';

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { ClusterJson } from '../../src/core/api/rest-types.ts';
-import type { HostPort } from '../../src/core/model.ts';
-import { withPostgres } from '../../src/engines/postgres/connection.ts';
-import { quoteIdentifier, quoteText } from '../../src/engines/postgres/quote.ts';
+import type { ClusterJson } from '../../src/base/core/api/rest-types.ts';
+import type { HostPort } from '../../src/base/core/model.ts';
+import { withPostgres } from '../../src/base/engines/postgres/connection.ts';
+import { quoteIdentifier, quoteText } from '../../src/base/engines/postgres/quote.ts';
 import { CatalogProbe } from '../support/catalog/catalog-probe.ts';
 import { succeeds } from '../support/command-line.ts';
 import { expectHealthy, isIdle } from '../support/healthy.ts';

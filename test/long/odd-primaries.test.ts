@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import mysql from 'mysql2/promise';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import { numberOf, type SqlAddress, type SqlSession } from '../../src/engines/sql.ts';
-import { readTextFile } from '../../src/system/json-file.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import { numberOf, type SqlAddress, type SqlSession } from '../../src/base/engines/sql.ts';
+import { readTextFile } from '../../src/base/system/json-file.ts';
 import { DirectAudit } from '../chaos/support/audit.ts';
 import { ChaosCluster } from '../chaos/support/chaos-cluster.ts';
 import { whyNot } from '../chaos/support/possible.ts';

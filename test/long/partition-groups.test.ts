@@ -1,9 +1,9 @@
 import { Client } from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { JobJson } from '../../src/core/api/rest-types.ts';
-import type { JsonObject } from '../../src/core/json.ts';
-import { withPostgres } from '../../src/engines/postgres/connection.ts';
-import { numberOf, type SqlAddress, type SqlSession } from '../../src/engines/sql.ts';
+import type { JobJson } from '../../src/base/core/api/rest-types.ts';
+import type { JsonObject } from '../../src/base/core/json.ts';
+import { withPostgres } from '../../src/base/engines/postgres/connection.ts';
+import { numberOf, type SqlAddress, type SqlSession } from '../../src/base/engines/sql.ts';
 import { CatalogProbe } from '../support/catalog/catalog-probe.ts';
 import { askDoctor } from '../support/healthy.ts';
 import { TestInstallation } from '../support/installation.ts';

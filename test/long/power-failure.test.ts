@@ -1,12 +1,12 @@
 import { readdir, stat, truncate } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { clusterScope } from '../../src/trust/catalog/credentials.ts';
-import { clusterId } from '../../src/core/ids.ts';
-import type { StorageNodeJson } from '../../src/core/api/rest-types.ts';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import { readRelayLoss } from '../../src/engines/mysql/replication/relay-loss.ts';
-import { textOf } from '../../src/engines/sql.ts';
+import { clusterScope } from '../../src/control/catalog/trust/credentials.ts';
+import { clusterId } from '../../src/base/core/ids.ts';
+import type { StorageNodeJson } from '../../src/base/core/api/rest-types.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import { readRelayLoss } from '../../src/base/engines/mysql/replication/relay-loss.ts';
+import { textOf } from '../../src/base/engines/sql.ts';
 import { TestInstallation } from '../support/installation.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 import { underscored, WrittenCluster } from '../support/clusters/written-cluster.ts';

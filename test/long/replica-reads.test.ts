@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { ClusterJson, StorageNodeJson } from '../../src/core/api/rest-types.ts';
-import { clusterId } from '../../src/core/ids.ts';
-import { clusterScope } from '../../src/trust/catalog/credentials.ts';
+import type { ClusterJson, StorageNodeJson } from '../../src/base/core/api/rest-types.ts';
+import { clusterId } from '../../src/base/core/ids.ts';
+import { clusterScope } from '../../src/control/catalog/trust/credentials.ts';
 import { valueOf } from '../support/clusters/cluster-messages.ts';
 import { underscored } from '../support/clusters/written-cluster.ts';
 import { TestInstallation } from '../support/installation.ts';

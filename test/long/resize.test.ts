@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { JobJson } from '../../src/core/api/rest-types.ts';
-import { errorText } from '../../src/core/errors/kluster-error.ts';
-import type { HostPort, StorageNode } from '../../src/core/model.ts';
-import { numberOf, textOf } from '../../src/engines/sql.ts';
+import type { JobJson } from '../../src/base/core/api/rest-types.ts';
+import { errorText } from '../../src/base/core/errors/kluster-error.ts';
+import type { HostPort, StorageNode } from '../../src/base/core/model.ts';
+import { numberOf, textOf } from '../../src/base/engines/sql.ts';
 import { CatalogProbe } from '../support/catalog/catalog-probe.ts';
 import { succeeds } from '../support/command-line.ts';
 import { askDoctor, expectHealthy } from '../support/healthy.ts';

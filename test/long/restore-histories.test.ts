@@ -1,8 +1,8 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import type { JobJson } from '../../src/core/api/rest-types.ts';
-import { textOf } from '../../src/engines/sql.ts';
+import type { JobJson } from '../../src/base/core/api/rest-types.ts';
+import { textOf } from '../../src/base/engines/sql.ts';
 import { CatalogProbe, eventually } from '../support/catalog/catalog-probe.ts';
 import { succeeds } from '../support/command-line.ts';
 import { expectHealthy } from '../support/healthy.ts';

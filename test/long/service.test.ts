@@ -1,11 +1,11 @@
 import { mkdir, readdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { StatusJson } from '../../src/core/api/rest-types.ts';
-import { machineKeys } from '../../src/trust/core/machine-keys.ts';
-import { packageRoot } from '../../src/system/package-root.ts';
-import { ensureHome, homeAt } from '../../src/manager/home.ts';
-import { storeMachineKeys } from '../../src/trust/manager/secrets.ts';
+import type { StatusJson } from '../../src/base/core/api/rest-types.ts';
+import { machineKeys } from '../../src/base/core/trust/machine-keys.ts';
+import { packageRoot } from '../../src/base/system/package-root.ts';
+import { ensureHome, homeAt } from '../../src/control/manager/home.ts';
+import { storeMachineKeys } from '../../src/control/manager/secrets.ts';
 import { BootedMachine, canBoot } from '../support/machines/booted-machine.ts';
 import { ownDirectory } from '../support/scratch.ts';
 import { templateCache } from '../support/template-cache.ts';

@@ -1,6 +1,6 @@
 import { Query, type Client } from 'pg';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { withPostgres } from '../../src/engines/postgres/connection.ts';
+import { withPostgres } from '../../src/base/engines/postgres/connection.ts';
 import { startComputeNode, type ComputeNode } from '../support/compute-node.ts';
 import { rowsAt, startSecondComputeNode, type SecondComputeNode } from '../support/second-compute-node.ts';
 import { column, near, value } from '../support/sql/estimates.ts';

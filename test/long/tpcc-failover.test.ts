@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { ClusterJson } from '../../src/core/api/rest-types.ts';
-import { preparedBranches } from '../../src/engines/mysql/replication/xa.ts';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
+import type { ClusterJson } from '../../src/base/core/api/rest-types.ts';
+import { preparedBranches } from '../../src/base/engines/mysql/replication/xa.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
 import { answered } from '../chaos/support/answered.ts';
 import { TestInstallation } from '../support/installation.ts';
 import { scratchDirectory } from '../support/scratch.ts';

@@ -1,7 +1,7 @@
 import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ensureHome, homeAt } from '../../src/manager/home.ts';
+import { ensureHome, homeAt } from '../../src/control/manager/home.ts';
 import { kluster } from '../support/command-line.ts';
 import { ownDirectory } from '../support/scratch.ts';
 import { templateCache } from '../support/template-cache.ts';

@@ -4,18 +4,18 @@ import { connect, createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Command } from 'commander';
-import { startAgent } from '../../src/agent/agent.ts';
-import { addServerOptions } from '../../src/cli/commands/url.ts';
-import { instanceId } from '../../src/core/ids.ts';
-import type { EngineKind } from '../../src/engines/engine-kind.ts';
-import { createClusterParas } from '../../src/missions/create-cluster/parameters.ts';
-import { wantedProxies } from '../../src/missions/clusters/proxy-settings.ts';
+import { addServerOptions } from '../../src/control/cli/commands/url.ts';
+import { instanceId } from '../../src/base/core/ids.ts';
+import type { EngineKind } from '../../src/base/engines/engine-kind.ts';
+import { createClusterParas } from '../../src/control/missions/create-cluster/parameters.ts';
+import { wantedProxies } from '../../src/control/missions/clusters/proxy-settings.ts';
+import { startAgent } from '../../src/main/agent.ts';
 import { agentOptions, eventually, postgresSpec, testClient } from '../support/agent-fixture.ts';
 import type { RelaySpec } from '../support/fakes/relay-engine.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 
 // A new engine only needs its folder and a line in the registry.
-vi.mock('../../src/engines/registry.ts', async (original) => {
+vi.mock('../../src/base/engines/registry.ts', async (original) => {
   const { relayEngine } = await import('../support/fakes/relay-engine.ts');
   const { engineKinds } = await original<{ engineKinds: readonly EngineKind[] }>();
   return { engineKinds: [relayEngine, ...engineKinds] };

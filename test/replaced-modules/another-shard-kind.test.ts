@@ -1,24 +1,24 @@
 import { pino } from 'pino';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { startAgent } from '../../src/agent/agent.ts';
-import { Catalog } from '../../src/catalog/catalog.ts';
-import { MetadataDatabase } from '../../src/catalog/database/database.ts';
-import { InstallationAuthority } from '../../src/trust/catalog/installation-authority.ts';
-import { KnownServers } from '../../src/trust/catalog/known-servers.ts';
-import { nothingOutside } from '../../src/catalog/nodes/metadata-cluster.ts';
-import { NodeAccess } from '../../src/catalog/node-access.ts';
-import type { OpenShardKind } from '../../src/catalog/shard-kinds/sources.ts';
-import { AgentClients } from '../../src/client/agent.ts';
-import { instanceId, machineId, storageNodeId } from '../../src/core/ids.ts';
-import type { StorageNode } from '../../src/core/model.ts';
-import { WatchMetrics } from '../../src/ha/watch/watch-metrics.ts';
-import { makeWatches } from '../../src/manager/watches.ts';
+import { Catalog } from '../../src/control/catalog/catalog.ts';
+import { MetadataDatabase } from '../../src/control/catalog/database/database.ts';
+import { InstallationAuthority } from '../../src/control/catalog/trust/installation-authority.ts';
+import { KnownServers } from '../../src/control/catalog/trust/known-servers.ts';
+import { nothingOutside } from '../../src/control/catalog/nodes/metadata-cluster.ts';
+import { NodeAccess } from '../../src/control/catalog/node-access.ts';
+import type { OpenShardKind } from '../../src/control/catalog/shard-kinds/sources.ts';
+import { AgentClients } from '../../src/base/client/agent.ts';
+import { instanceId, machineId, storageNodeId } from '../../src/base/core/ids.ts';
+import type { StorageNode } from '../../src/base/core/model.ts';
+import { WatchMetrics } from '../../src/control/ha/watch/watch-metrics.ts';
+import { makeWatches } from '../../src/control/manager/watches.ts';
+import { startAgent } from '../../src/main/agent.ts';
 import { accountFor, agentOptions, mysqlSpec, testClient, testSecret } from '../support/agent-fixture.ts';
 import { ids, keep, ownRole, primaryOf, steps } from '../support/fakes/memory-shards.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 
 // A new kind of shard only needs its file and a line in the registry.
-vi.mock('../../src/catalog/shard-kinds/registry.ts', async (original) => {
+vi.mock('../../src/control/catalog/shard-kinds/registry.ts', async (original) => {
   const { memoryShards } = await import('../support/fakes/memory-shards.ts');
   const { shardKinds } = await original<{ shardKinds: readonly OpenShardKind[] }>();
   return { shardKinds: [...shardKinds, memoryShards] };

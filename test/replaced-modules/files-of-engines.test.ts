@@ -3,16 +3,16 @@ import { chown, lstat, mkdir, readFile, readdir, rename, rm, symlink, writeFile 
 import type * as Files from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { engineUser } from '../../src/engines/installation/installation.ts';
+import { engineUser } from '../../src/base/engines/installation/installation.ts';
 import {
   copyTree,
   chownTree,
   makeBaseDirectory,
   makeOwnDirectory,
   removeTree,
-} from '../../src/system/file-tree.ts';
-import { openLog, readPlainFile, removeFiles } from '../../src/system/plain-file.ts';
-import { replaceFile } from '../../src/system/replace-file.ts';
+} from '../../src/base/system/file-tree.ts';
+import { openLog, readPlainFile, removeFiles } from '../../src/base/system/plain-file.ts';
+import { replaceFile } from '../../src/base/system/replace-file.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 
 /** Called after a directory was listed, and before the list is used. */

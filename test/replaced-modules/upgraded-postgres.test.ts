@@ -1,14 +1,14 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { postgresIn } from '../../src/engines/installation/postgres-installation.ts';
-import { installExtensionInto, presentIn } from '../../src/setup/compute-extension.ts';
-import { progress } from '../../src/setup/report.ts';
-import { runProgram } from '../../src/setup/run-program.ts';
+import { postgresIn } from '../../src/base/engines/installation/postgres-installation.ts';
+import { installExtensionInto, presentIn } from '../../src/control/setup/compute-extension.ts';
+import { progress } from '../../src/control/setup/report.ts';
+import { runProgram } from '../../src/control/setup/run-program.ts';
 import { ownDirectory } from '../support/scratch.ts';
 
-vi.mock('../../src/setup/run-program.ts');
-vi.mock('../../src/setup/report.ts');
+vi.mock('../../src/control/setup/run-program.ts');
+vi.mock('../../src/control/setup/report.ts');
 
 test.runIf(process.getuid?.() === 0)(
   'when apt upgrades PostgreSQL with its headers, setup says so, and builds only once',

@@ -1,4 +1,5 @@
-import { startAgent, type AgentOptions } from '../../src/agent/agent.ts';
+import type { AgentOptions } from '../../src/agent/agent.ts';
+import { startAgent } from '../../src/main/agent.ts';
 import { obeyClock } from './fakes/stepped-clock.ts';
 
 /** An agent for tests that kill it. The only argument has its options. */

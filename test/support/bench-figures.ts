@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
 import { notMeasured } from '../../bench/page/result.ts';
-import { packageRoot } from '../../src/system/package-root.ts';
+import { packageRoot } from '../../src/base/system/package-root.ts';
 
 const run = promisify(execFile);
 const program = join(packageRoot(), 'dist', 'bench', 'main.js');

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { GtidSet } from '../../src/core/gtid-set.ts';
+import type { GtidSet } from '../../src/base/core/gtid-set.ts';
 
 export interface WrittenTransaction {
   readonly source: string;

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { packageRoot } from '../../src/system/package-root.ts';
-import type { StatusJson } from '../../src/core/api/rest-types.ts';
+import { packageRoot } from '../../src/base/system/package-root.ts';
+import type { StatusJson } from '../../src/base/core/api/rest-types.ts';
 
 const program = join(packageRoot(), 'bin', 'kluster');
 

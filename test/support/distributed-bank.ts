@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { expect } from 'vitest';
-import type { HostPort } from '../../src/core/model.ts';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import { preparedBranches } from '../../src/engines/mysql/replication/xa.ts';
+import type { HostPort } from '../../src/base/core/model.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import { preparedBranches } from '../../src/base/engines/mysql/replication/xa.ts';
 import type { CatalogProbe, ProbedCluster, ProbedShard } from './catalog/catalog-probe.ts';
 import type { TestInstallation } from './installation.ts';
 

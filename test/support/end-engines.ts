@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { directoriesOutside, socketDirectory } from '../../src/system/socket-path.ts';
+import { directoriesOutside, socketDirectory } from '../../src/base/system/socket-path.ts';
 import { endProcess, leftProcesses } from './leftovers.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { createConnection, type Connection, type RowDataPacket } from 'mysql2/promise';
 import { Client } from 'pg';
 import { onTestFinished } from 'vitest';
-import type { Account } from '../../src/core/agent-protocol.ts';
+import type { Account } from '../../src/base/core/agent-protocol.ts';
 
 interface Target {
   readonly hostaddr: string;

@@ -4,18 +4,18 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, stat, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { packageRoot } from '../../src/system/package-root.ts';
-import { copyTree, makeOwnDirectory } from '../../src/system/file-tree.ts';
+import { packageRoot } from '../../src/base/system/package-root.ts';
+import { copyTree, makeOwnDirectory } from '../../src/base/system/file-tree.ts';
 import {
   engineUser,
   findMysql,
   findPostgres,
   type EngineUser,
   type MysqlInstallation,
-} from '../../src/engines/installation/installation.ts';
-import { mysqlTemplate, redoDirectory } from '../../src/engines/mysql/template.ts';
-import { asUser, cleanEnvironment, runProgram } from '../../src/system/run-program.ts';
-import { TemplateStore } from '../../src/engines/template.ts';
+} from '../../src/base/engines/installation/installation.ts';
+import { mysqlTemplate, redoDirectory } from '../../src/base/engines/mysql/template.ts';
+import { asUser, cleanEnvironment, runProgram } from '../../src/base/system/run-program.ts';
+import { TemplateStore } from '../../src/base/engines/template.ts';
 import { templateCache } from './template-cache.ts';
 
 /**

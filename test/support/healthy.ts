@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ManagerClient } from '../../src/client/manager.ts';
-import type { DoctorJson } from '../../src/core/api/rest-types.ts';
+import type { ManagerClient } from '../../src/base/client/manager.ts';
+import type { DoctorJson } from '../../src/base/core/api/rest-types.ts';
 
 /** In ms; the manager repairs a fault within this time. */
 const settleMs = 45_000;

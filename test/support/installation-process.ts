@@ -4,13 +4,13 @@ import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AgentOptions } from '../../src/agent/agent.ts';
-import { ManagerClient } from '../../src/client/manager.ts';
-import { KlusterError } from '../../src/core/errors/kluster-error.ts';
-import type { JsonObject } from '../../src/core/json.ts';
-import type { JobJson } from '../../src/core/api/rest-types.ts';
-import { ensureHome, homeAt, type Home } from '../../src/manager/home.ts';
-import { engineDirectories, writeHomeConfig } from '../../src/manager/home-config.ts';
-import { installationSecret } from '../../src/trust/manager/secrets.ts';
+import { ManagerClient } from '../../src/base/client/manager.ts';
+import { KlusterError } from '../../src/base/core/errors/kluster-error.ts';
+import type { JsonObject } from '../../src/base/core/json.ts';
+import type { JobJson } from '../../src/base/core/api/rest-types.ts';
+import { ensureHome, homeAt, type Home } from '../../src/control/manager/home.ts';
+import { engineDirectories, writeHomeConfig } from '../../src/control/manager/home-config.ts';
+import { installationSecret } from '../../src/control/manager/secrets.ts';
 import { endEngines } from './end-engines.ts';
 import {
   machineParas,
@@ -29,7 +29,7 @@ const managerPort = 35_001;
 const agentPort = 35_002;
 const pollMs = 20;
 
-/** Faults that a manager injects into itself; see `src/jobs/fault-points.ts`. */
+/** Faults that a manager injects into itself; see `src/control/jobs/fault-points.ts`. */
 export interface Faults {
   readonly mode: string;
   /** Records the points at which a manager was killed. */

@@ -2,15 +2,21 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
-import { startAgent, type Agent } from '../../src/agent/agent.ts';
-import type { Credential } from '../../src/trust/catalog/credentials.ts';
-import { ManagerClient } from '../../src/client/manager.ts';
-import { isJsonObject } from '../../src/core/json.ts';
-import type { JobJson } from '../../src/core/api/rest-types.ts';
-import { ensureHome, homeAt, type Home } from '../../src/manager/home.ts';
-import { engineDirectories, writeHomeConfig, type HomeConfig } from '../../src/manager/home-config.ts';
-import { installationSecret } from '../../src/trust/manager/secrets.ts';
-import { startManager, type Manager } from '../../src/manager/start.ts';
+import type { Agent } from '../../src/agent/agent.ts';
+import type { Credential } from '../../src/control/catalog/trust/credentials.ts';
+import { ManagerClient } from '../../src/base/client/manager.ts';
+import { isJsonObject } from '../../src/base/core/json.ts';
+import type { JobJson } from '../../src/base/core/api/rest-types.ts';
+import { ensureHome, homeAt, type Home } from '../../src/control/manager/home.ts';
+import {
+  engineDirectories,
+  writeHomeConfig,
+  type HomeConfig,
+} from '../../src/control/manager/home-config.ts';
+import { installationSecret } from '../../src/control/manager/secrets.ts';
+import type { Manager } from '../../src/control/manager/start.ts';
+import { startAgent } from '../../src/main/agent.ts';
+import { startManager } from '../../src/main/manager.ts';
 import { catalogAccount } from './catalog/catalog-account.ts';
 import { endEngines } from './end-engines.ts';
 import { requireNoFailedAssertion } from './failed-assertions.ts';

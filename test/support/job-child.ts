@@ -2,12 +2,12 @@ import { appendFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import Type from 'typebox';
-import { MetadataDatabase, type MetadataOptions } from '../../src/catalog/database/database.ts';
-import { KlusterError } from '../../src/core/errors/kluster-error.ts';
-import { choice } from '../../src/core/parameters/fields.ts';
-import { JobEngine } from '../../src/jobs/engine.ts';
-import { defineMission } from '../../src/jobs/mission.ts';
-import { parallel, pointOfNoReturn, serial, type Step } from '../../src/jobs/plan.ts';
+import { MetadataDatabase, type MetadataOptions } from '../../src/control/catalog/database/database.ts';
+import { KlusterError } from '../../src/base/core/errors/kluster-error.ts';
+import { choice } from '../../src/base/core/parameters/fields.ts';
+import { JobEngine } from '../../src/control/jobs/engine.ts';
+import { defineMission } from '../../src/control/jobs/mission.ts';
+import { parallel, pointOfNoReturn, serial, type Step } from '../../src/control/jobs/plan.ts';
 
 /**
  * A manager for one job in a separate process, so that it can be killed. It becomes the leader, submits the

@@ -1,5 +1,5 @@
-import { serveUntilSignal } from '../../src/cli/serve.ts';
-import { startManager } from '../../src/manager/start.ts';
+import { serveUntilSignal } from '../../src/control/cli/serve.ts';
+import { startManager } from '../../src/main/manager.ts';
 import { obeyClock } from './fakes/stepped-clock.ts';
 
 /** Sent to a waiting manager on its standard input to start it. */

@@ -4,19 +4,19 @@ import { chmod, chown, cp, mkdtemp, open, readdir, readFile, rm, writeFile } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MetadataDatabase, type MetadataOptions } from '../../src/catalog/database/database.ts';
-import { createMetadataDatabase, migrate } from '../../src/catalog/database/migrate.ts';
+import { MetadataDatabase, type MetadataOptions } from '../../src/control/catalog/database/database.ts';
+import { createMetadataDatabase, migrate } from '../../src/control/catalog/database/migrate.ts';
 import {
   engineUser,
   findMysql,
   type EngineUser,
   type MysqlInstallation,
-} from '../../src/engines/installation/installation.ts';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import { mysqlTemplate } from '../../src/engines/mysql/template.ts';
-import { packageRoot } from '../../src/system/package-root.ts';
-import { asUser, cleanEnvironment } from '../../src/system/run-program.ts';
-import { TemplateStore } from '../../src/engines/template.ts';
+} from '../../src/base/engines/installation/installation.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import { mysqlTemplate } from '../../src/base/engines/mysql/template.ts';
+import { packageRoot } from '../../src/base/system/package-root.ts';
+import { asUser, cleanEnvironment } from '../../src/base/system/run-program.ts';
+import { TemplateStore } from '../../src/base/engines/template.ts';
 import { reservePort, type ReservedPort } from './run/reserved-port.ts';
 import { templateCache } from './template-cache.ts';
 
@@ -74,7 +74,7 @@ async function initialised(mysql: MysqlInstallation, owner: EngineUser): Promise
 
 /** The same with the whole schema in the first database, because the migrations take seconds too. */
 async function migrated(mysql: MysqlInstallation, owner: EngineUser): Promise<string> {
-  const migrations = join(packageRoot(), 'src', 'catalog', 'migrations');
+  const migrations = join(packageRoot(), 'src', 'control', 'catalog', 'migrations');
   const digest = createHash('sha256');
   for (const name of (await readdir(migrations)).toSorted())
     digest.update(await readFile(join(migrations, name)));

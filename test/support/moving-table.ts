@@ -1,8 +1,8 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { StorageNode } from '../../src/core/model.ts';
-import type { SqlSession } from '../../src/engines/sql.ts';
+import type { StorageNode } from '../../src/base/core/model.ts';
+import type { SqlSession } from '../../src/base/engines/sql.ts';
 import type { CatalogProbe } from './catalog/catalog-probe.ts';
 import type { TestInstallation } from './installation.ts';
 

@@ -1,5 +1,5 @@
-import { errorText } from '../../src/core/errors/kluster-error.ts';
-import type { SqlSession } from '../../src/engines/sql.ts';
+import { errorText } from '../../src/base/core/errors/kluster-error.ts';
+import type { SqlSession } from '../../src/base/engines/sql.ts';
 
 /** Rows of the table `accounts`, numbered from 0. */
 export const accounts = 40;

@@ -1,12 +1,12 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { AgentClient } from '../../src/client/agent.ts';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import { numberOf, type SqlSession } from '../../src/engines/sql.ts';
-import { metadataDatabaseName } from '../../src/catalog/database/database.ts';
-import type { Home } from '../../src/manager/home.ts';
-import { machineSecret, readMetadataCredentials } from '../../src/trust/manager/secrets.ts';
+import { AgentClient } from '../../src/base/client/agent.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import { numberOf, type SqlSession } from '../../src/base/engines/sql.ts';
+import { metadataDatabaseName } from '../../src/control/catalog/database/database.ts';
+import type { Home } from '../../src/control/manager/home.ts';
+import { machineSecret, readMetadataCredentials } from '../../src/control/manager/secrets.ts';
 import type { TestMachine } from './installation.ts';
 import { leftProcesses } from './leftovers.ts';
 

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import type { SqlAddress } from '../../src/engines/sql.ts';
-import type { PostgresInstallation } from '../../src/engines/installation/installation.ts';
+import type { SqlAddress } from '../../src/base/engines/sql.ts';
+import type { PostgresInstallation } from '../../src/base/engines/installation/installation.ts';
 
 const run = promisify(execFile);
 const deadlineMs = 900_000;

@@ -3,18 +3,18 @@ import { once } from 'node:events';
 import { chown, open, readFile, writeFile, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { HostPort } from '../../src/core/model.ts';
+import type { HostPort } from '../../src/base/core/model.ts';
 import {
   engineUser,
   findPostgres,
   type EngineUser,
   type PostgresInstallation,
-} from '../../src/engines/installation/installation.ts';
-import { withPostgres } from '../../src/engines/postgres/connection.ts';
-import type { SqlAddress } from '../../src/engines/sql.ts';
-import { TemplateStore, type Template } from '../../src/engines/template.ts';
-import { copyTree } from '../../src/system/file-tree.ts';
-import { asUser, cleanEnvironment, runProgram } from '../../src/system/run-program.ts';
+} from '../../src/base/engines/installation/installation.ts';
+import { withPostgres } from '../../src/base/engines/postgres/connection.ts';
+import type { SqlAddress } from '../../src/base/engines/sql.ts';
+import { TemplateStore, type Template } from '../../src/base/engines/template.ts';
+import { copyTree } from '../../src/base/system/file-tree.ts';
+import { asUser, cleanEnvironment, runProgram } from '../../src/base/system/run-program.ts';
 import { requireNoFailedAssertion } from './failed-assertions.ts';
 import { templateCache } from './template-cache.ts';
 

@@ -1,7 +1,7 @@
 import { access, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { enginesDirectory } from '../../src/engines/installation/installation.ts';
-import { runOrFail } from '../../src/setup/run-program.ts';
+import { enginesDirectory } from '../../src/base/engines/installation/installation.ts';
+import { runOrFail } from '../../src/control/setup/run-program.ts';
 
 const options = { deadlineMs: 900_000 };
 const advice = 'It needs Python 3 with venv, and PyPI.';

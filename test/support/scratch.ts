@@ -2,7 +2,7 @@ import { chmod, chown, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TestRunner, onTestFinished } from 'vitest';
-import { engineUser } from '../../src/engines/installation/installation.ts';
+import { engineUser } from '../../src/base/engines/installation/installation.ts';
 import { afterFile } from './run/after-file.ts';
 
 const removeDirectory = (directory: string): Promise<void> =>

@@ -1,8 +1,8 @@
 import { Client } from 'pg';
 import { onTestFinished } from 'vitest';
-import { definitionLogTable } from '../../src/catalog/logs/cluster-logs.ts';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import type { SqlAddress, SqlRow } from '../../src/engines/sql.ts';
+import { definitionLogTable } from '../../src/control/catalog/logs/cluster-logs.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import type { SqlAddress, SqlRow } from '../../src/base/engines/sql.ts';
 import { computeNodeSettings, joinComputeNode } from './compute-engines.ts';
 import type { ComputeNode } from './compute-node.ts';
 import type { PostgresServer } from './postgres-process.ts';

@@ -1,5 +1,5 @@
 import { Client } from 'pg';
-import type { SqlAddress } from '../../src/engines/sql.ts';
+import type { SqlAddress } from '../../src/base/engines/sql.ts';
 import { postgresWithExtension } from './compute-engines.ts';
 import { startComputeNode, type ComputeNode } from './compute-node.ts';
 import { startPostgresServer, type PostgresServer } from './postgres-server.ts';

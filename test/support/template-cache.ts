@@ -1,6 +1,6 @@
 import { chmod, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { engineUser } from '../../src/engines/installation/installation.ts';
+import { engineUser } from '../../src/base/engines/installation/installation.ts';
 
 /** Templates of data directories for the agents of all test files; kept between runs. */
 export async function templateCache(): Promise<string> {

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import type { ManagerClient } from '../../src/client/manager.ts';
-import type { ClusterJson } from '../../src/core/api/rest-types.ts';
-import { unseal } from '../../src/trust/core/seal.ts';
-import { withMysql } from '../../src/engines/mysql/session/connection.ts';
-import { isSuperReadOnly } from '../../src/engines/mysql/replication/read-only.ts';
-import { withPostgres } from '../../src/engines/postgres/connection.ts';
-import { readShardIdentity } from '../../src/engines/postgres/shards.ts';
-import { numberOf, textOf, type SqlSession } from '../../src/engines/sql.ts';
-import { readTextFile } from '../../src/system/json-file.ts';
+import type { ManagerClient } from '../../src/base/client/manager.ts';
+import type { ClusterJson } from '../../src/base/core/api/rest-types.ts';
+import { unseal } from '../../src/base/core/trust/seal.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import { isSuperReadOnly } from '../../src/base/engines/mysql/replication/read-only.ts';
+import { withPostgres } from '../../src/base/engines/postgres/connection.ts';
+import { readShardIdentity } from '../../src/base/engines/postgres/shards.ts';
+import { numberOf, textOf, type SqlSession } from '../../src/base/engines/sql.ts';
+import { readTextFile } from '../../src/base/system/json-file.ts';
 import { onMetadata, type Inspected } from './nothing-left.ts';
 
 interface Account {

@@ -1,6 +1,6 @@
 import { keepPreviousData, queryOptions } from '@tanstack/react-query';
-import type { StatementOrder } from '../../../src/client/index.ts';
-import { statementOrders } from '../../../src/core/activity/statement-query.ts';
+import type { StatementOrder } from '../../../src/base/client/index.ts';
+import { statementOrders } from '../../../src/base/core/api/statement-query.ts';
 import { client } from './client.ts';
 
 export const periods = ['15m', '1h', '6h', '24h', '7d'] as const;

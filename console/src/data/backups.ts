@@ -1,5 +1,5 @@
 import { queryOptions } from '@tanstack/react-query';
-import { isJsonObject, type JsonObject } from '../../../src/core/json.ts';
+import { isJsonObject, type JsonObject } from '../../../src/base/core/json.ts';
 import { client } from './client.ts';
 
 export interface Backup {

@@ -3,8 +3,8 @@ import type {
   KnownNodeJson,
   ShardMapJson,
   StorageNodeMapJson,
-} from '../../../src/client/index.ts';
-import type { Figure } from '../../../src/core/figures.ts';
+} from '../../../src/base/client/index.ts';
+import type { Figure } from '../../../src/base/core/figures.ts';
 import { addressOf } from './live-figures.ts';
 import type { Words } from '../words/en.ts';
 

@@ -1,4 +1,4 @@
-import { ManagerClient } from '../../../src/client/index.ts';
+import { ManagerClient } from '../../../src/base/client/index.ts';
 
 /** The manager that delivered this page. */
 export const client = new ManagerClient({ url: window.location.origin });

@@ -1,5 +1,5 @@
-import type { ClusterMapJson } from '../../../src/client/index.ts';
-import { shellWord } from '../../../src/core/shell-words.ts';
+import type { ClusterMapJson } from '../../../src/base/client/index.ts';
+import { shellWord } from '../../../src/base/core/shell-words.ts';
 
 /** A cluster in a shell command. A nick name that is a number would be read as the id of another cluster. */
 export const clusterWord = ({

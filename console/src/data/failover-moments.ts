@@ -1,4 +1,4 @@
-import type { FailoverJson } from '../../../src/client/index.ts';
+import type { FailoverJson } from '../../../src/base/client/index.ts';
 
 /** A line of the replay. */
 export interface Moment {

@@ -1,12 +1,12 @@
-import { storageHealth } from '../../../src/core/health.ts';
+import { storageHealth } from '../../../src/base/core/health.ts';
 import type {
   ClusterMapJson,
   Health,
   KnownNodeJson,
   StorageNodeMapJson,
   TroubleJson,
-} from '../../../src/client/index.ts';
-import { noForm, plainText } from '../../../src/core/titles/plain-words.ts';
+} from '../../../src/base/client/index.ts';
+import { noForm, plainText } from '../../../src/base/core/titles/plain-words.ts';
 import type { Words } from '../words/en.ts';
 import type { Tone } from './tone.ts';
 

@@ -1,7 +1,7 @@
 import { queryOptions } from '@tanstack/react-query';
-import type { JsonObject } from '../../../src/core/json.ts';
-import type { CheckReport } from '../../../src/imports/core/findings.ts';
-import type { ImportStatus } from '../../../src/imports/core/import-status.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
+import type { CheckReport } from '../../../src/features/imports/core/findings.ts';
+import type { ImportStatus } from '../../../src/base/core/imports/import-status.ts';
 import { client } from './client.ts';
 
 const refreshMs = 2000;

@@ -1,5 +1,5 @@
-import { idKindOf, type IdKind } from '../../../src/core/parameters/references.ts';
-import type { Form } from '../../../src/core/titles/plain-words.ts';
+import { idKindOf, type IdKind } from '../../../src/base/core/parameters/references.ts';
+import type { Form } from '../../../src/base/core/titles/plain-words.ts';
 import { client } from './client.ts';
 
 /** A parameter, read from its schema in /api/openapi.json. So new job types need no code here. */

@@ -1,5 +1,5 @@
 import { queryOptions } from '@tanstack/react-query';
-import type { ClusterMapJson, KnownNodeJson } from '../../../src/client/index.ts';
+import type { ClusterMapJson, KnownNodeJson } from '../../../src/base/client/index.ts';
 import { client } from './client.ts';
 
 /** Figures of the last second by address of the node. */

@@ -1,6 +1,6 @@
 import { useQueryClient, type QueryClient } from '@tanstack/react-query';
 import { createContext, useContext, useEffect, useState, type ReactNode } from 'react';
-import type { EventJson, SignJson } from '../../../src/client/index.ts';
+import type { EventJson, SignJson } from '../../../src/base/client/index.ts';
 import { client } from './client.ts';
 import { keys } from './queries.ts';
 

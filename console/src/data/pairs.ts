@@ -1,6 +1,6 @@
 import { queryOptions } from '@tanstack/react-query';
-import type { PairStatus } from '../../../src/client/index.ts';
-import type { JsonObject } from '../../../src/core/json.ts';
+import type { PairStatus } from '../../../src/base/client/index.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
 import { client } from './client.ts';
 import type { Tone } from './tone.ts';
 

@@ -1,5 +1,5 @@
 import { queryOptions } from '@tanstack/react-query';
-import type { Json } from '../../../src/core/json.ts';
+import type { Json } from '../../../src/base/core/json.ts';
 import { client } from './client.ts';
 
 /** What a request would do now. Never cached, because the state may change at any moment. */

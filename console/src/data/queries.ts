@@ -1,5 +1,5 @@
 import { keepPreviousData, queryOptions } from '@tanstack/react-query';
-import type { AlarmQuery, EventJson } from '../../../src/client/index.ts';
+import type { AlarmQuery, EventJson } from '../../../src/base/client/index.ts';
 import { client } from './client.ts';
 import { readJobTypes } from './job-types.ts';
 

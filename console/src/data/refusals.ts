@@ -1,5 +1,5 @@
-import type { Violation } from '../../../src/client/index.ts';
-import { parameterTitle, plainText, type Form } from '../../../src/core/titles/plain-words.ts';
+import type { Violation } from '../../../src/base/client/index.ts';
+import { parameterTitle, plainText, type Form } from '../../../src/base/core/titles/plain-words.ts';
 import type { Language } from './settings.tsx';
 
 /** A broken rule in the words of the form. */

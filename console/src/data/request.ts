@@ -1,5 +1,5 @@
-import type { Json } from '../../../src/core/json.ts';
-import { shellWord } from '../../../src/core/shell-words.ts';
+import type { Json } from '../../../src/base/core/json.ts';
+import { shellWord } from '../../../src/base/core/shell-words.ts';
 import type { JobType } from './job-types.ts';
 
 export type Values = Readonly<Record<string, string>>;

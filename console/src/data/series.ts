@@ -1,5 +1,5 @@
 import { queryOptions } from '@tanstack/react-query';
-import type { SeriesJson } from '../../../src/client/index.ts';
+import type { SeriesJson } from '../../../src/base/client/index.ts';
 import { client } from './client.ts';
 
 /** The lengths of time that charts can show, in hours. */

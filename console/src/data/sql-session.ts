@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'react';
-import type { OpenTransactionJson, StatementResultJson } from '../../../src/client/index.ts';
+import type { OpenTransactionJson, StatementResultJson } from '../../../src/base/client/index.ts';
 import { client } from './client.ts';
 
 export type SqlOutcome =

@@ -1,5 +1,5 @@
 import { queryOptions } from '@tanstack/react-query';
-import type { SqlTable } from '../../../src/core/complete-sql.ts';
+import type { SqlTable } from '../../../src/base/core/complete-sql.ts';
 import { client } from './client.ts';
 
 /** Names as the user must write them. */

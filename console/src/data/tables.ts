@@ -1,5 +1,5 @@
 import { queryOptions } from '@tanstack/react-query';
-import type { ClusterTablesJson, TableJson } from '../../../src/client/index.ts';
+import type { ClusterTablesJson, TableJson } from '../../../src/base/client/index.ts';
 import { client } from './client.ts';
 
 /** Counters of accesses by table and shard. */

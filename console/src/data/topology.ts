@@ -1,6 +1,6 @@
 import { useQuery, type UseQueryResult } from '@tanstack/react-query';
 import { useParams } from '@tanstack/react-router';
-import type { TopologyJson } from '../../../src/client/index.ts';
+import type { TopologyJson } from '../../../src/base/client/index.ts';
 import { topologyQuery } from './queries.ts';
 
 /**

@@ -6,8 +6,8 @@ import type {
   KnownNodeJson,
   ShardMapJson,
   StorageNodeMapJson,
-} from '../../../src/client/index.ts';
-import { serverHealth, storageHealth } from '../../../src/core/health.ts';
+} from '../../../src/base/client/index.ts';
+import { serverHealth, storageHealth } from '../../../src/base/core/health.ts';
 import { conditionText, serverText, stateText, storageTone, toneOf } from '../data/health.ts';
 import { addressOf, type LiveFigures } from '../data/live-figures.ts';
 import { useWords } from '../data/settings.tsx';

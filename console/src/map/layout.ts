@@ -1,4 +1,4 @@
-import type { ClusterMapJson, ShardMapJson } from '../../../src/client/index.ts';
+import type { ClusterMapJson, ShardMapJson } from '../../../src/base/client/index.ts';
 
 export interface Box {
   readonly x: number;

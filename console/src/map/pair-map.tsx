@@ -1,5 +1,5 @@
 import { Link } from '@tanstack/react-router';
-import type { PairStatus } from '../../../src/client/index.ts';
+import type { PairStatus } from '../../../src/base/client/index.ts';
 import { pairTone } from '../data/pairs.ts';
 import { useWords } from '../data/settings.tsx';
 import { Mark } from '../parts/mark.tsx';

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { KlusterError } from '../../../src/client/index.ts';
-import { noForm, plainText, type Form } from '../../../src/core/titles/plain-words.ts';
+import { KlusterError } from '../../../src/base/client/index.ts';
+import { noForm, plainText, type Form } from '../../../src/base/core/titles/plain-words.ts';
 import { previewQuery } from '../data/preview.ts';
 import { jobTypesQuery } from '../data/queries.ts';
 import { violationText } from '../data/refusals.ts';

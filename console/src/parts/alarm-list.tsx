@@ -1,6 +1,6 @@
 import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import type { AlarmJson } from '../../../src/client/index.ts';
+import type { AlarmJson } from '../../../src/base/client/index.ts';
 import { client } from '../data/client.ts';
 import { reasonText } from '../data/health.ts';
 import { keys, sessionQuery } from '../data/queries.ts';

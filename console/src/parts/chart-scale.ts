@@ -1,4 +1,4 @@
-import { millisecondsText } from '../../../src/core/activity/activity-text.ts';
+import { millisecondsText } from '../../../src/features/activity/core/activity-text.ts';
 import type { Unit } from '../data/chart-plans.ts';
 import type { Language, Zone } from '../data/settings.tsx';
 

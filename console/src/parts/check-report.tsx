@@ -1,5 +1,5 @@
-import type { CheckReport as Report } from '../../../src/imports/core/findings.ts';
-import { sizeText } from '../../../src/core/size-text.ts';
+import type { CheckReport as Report } from '../../../src/features/imports/core/findings.ts';
+import { sizeText } from '../../../src/base/core/size-text.ts';
 import { useWords } from '../data/settings.tsx';
 import { Notice } from './notices.tsx';
 import { durationText } from './time.tsx';

@@ -1,5 +1,5 @@
 import { Link } from '@tanstack/react-router';
-import type { ClusterNameJson } from '../../../src/client/index.ts';
+import type { ClusterNameJson } from '../../../src/base/client/index.ts';
 import { useWords } from '../data/settings.tsx';
 import { useTopology } from '../data/topology.ts';
 

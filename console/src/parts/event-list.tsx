@@ -1,7 +1,7 @@
 import type { Tone } from '../data/tone.ts';
 import { Link } from '@tanstack/react-router';
-import type { EventJson } from '../../../src/client/index.ts';
-import { serverHealth, shardHealth } from '../../../src/core/health.ts';
+import type { EventJson } from '../../../src/base/client/index.ts';
+import { serverHealth, shardHealth } from '../../../src/base/core/health.ts';
 import { reasonText, stateText, statusText, toneOf as healthTone } from '../data/health.ts';
 import { useWords } from '../data/settings.tsx';
 import type { Words } from '../words/en.ts';

@@ -1,6 +1,6 @@
 import type { Tone } from '../data/tone.ts';
 import { Link } from '@tanstack/react-router';
-import type { JobSummaryJson, ListedJobJson } from '../../../src/client/index.ts';
+import type { JobSummaryJson, ListedJobJson } from '../../../src/base/client/index.ts';
 import { useWords } from '../data/settings.tsx';
 import { Mark } from './mark.tsx';
 

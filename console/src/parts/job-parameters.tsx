@@ -1,9 +1,9 @@
 import { useQuery } from '@tanstack/react-query';
 import { Fragment } from 'react';
-import type { JobJson } from '../../../src/client/index.ts';
-import type { Json } from '../../../src/core/json.ts';
-import { idKindOf } from '../../../src/core/parameters/references.ts';
-import { parameterTitle } from '../../../src/core/titles/plain-words.ts';
+import type { JobJson } from '../../../src/base/client/index.ts';
+import type { Json } from '../../../src/base/core/json.ts';
+import { idKindOf } from '../../../src/base/core/parameters/references.ts';
+import { parameterTitle } from '../../../src/base/core/titles/plain-words.ts';
 import { jobTypesQuery } from '../data/queries.ts';
 import { useSettings } from '../data/settings.tsx';
 import { ClusterOfId } from './cluster-name.tsx';

@@ -1,5 +1,5 @@
 import { Link } from '@tanstack/react-router';
-import type { ListedJobJson } from '../../../src/client/index.ts';
+import type { ListedJobJson } from '../../../src/base/client/index.ts';
 import { useWords } from '../data/settings.tsx';
 import { ClusterNames } from './cluster-name.tsx';
 import { jobTone } from './job-line.tsx';

@@ -1,5 +1,5 @@
-import type { ManagersJson } from '../../../src/client/index.ts';
-import { shardHealth } from '../../../src/core/health.ts';
+import type { ManagersJson } from '../../../src/base/client/index.ts';
+import { shardHealth } from '../../../src/base/core/health.ts';
 import { reasonText, stateText, toneOf } from '../data/health.ts';
 import { useWords } from '../data/settings.tsx';
 import { Mark } from './mark.tsx';

@@ -1,6 +1,6 @@
 import { Popover } from '@base-ui/react/popover';
 import { Link } from '@tanstack/react-router';
-import type { ShardTablesJson, TableJson } from '../../../src/client/index.ts';
+import type { ShardTablesJson, TableJson } from '../../../src/base/client/index.ts';
 import { useWords } from '../data/settings.tsx';
 
 interface MoveMenuProps {

@@ -1,7 +1,7 @@
 import type { Tone } from '../data/tone.ts';
 import type { ReactNode } from 'react';
-import { KlusterError } from '../../../src/client/index.ts';
-import { noForm, plainText, type Form } from '../../../src/core/titles/plain-words.ts';
+import { KlusterError } from '../../../src/base/client/index.ts';
+import { noForm, plainText, type Form } from '../../../src/base/core/titles/plain-words.ts';
 import { violationText } from '../data/refusals.ts';
 import { useSettings, useWords } from '../data/settings.tsx';
 import { Mark } from './mark.tsx';

@@ -1,4 +1,4 @@
-import type { OpenTransactionJson } from '../../../src/client/index.ts';
+import type { OpenTransactionJson } from '../../../src/base/client/index.ts';
 import { useWords } from '../data/settings.tsx';
 import { Notice } from './notices.tsx';
 import { useNow } from './time.tsx';

@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
-import { parameterHelp, parameterTitle } from '../../../src/core/titles/plain-words.ts';
-import { idKindOf } from '../../../src/core/parameters/references.ts';
+import { parameterHelp, parameterTitle } from '../../../src/base/core/titles/plain-words.ts';
+import { idKindOf } from '../../../src/base/core/parameters/references.ts';
 import type { Parameter } from '../data/job-types.ts';
 import { topologyQuery } from '../data/queries.ts';
 import { useSettings, useWords } from '../data/settings.tsx';

@@ -1,5 +1,5 @@
 import type { Tone } from '../data/tone.ts';
-import type { PlanJson, StepJson } from '../../../src/client/index.ts';
+import type { PlanJson, StepJson } from '../../../src/base/client/index.ts';
 import { useWords } from '../data/settings.tsx';
 import { JobLog } from './job-log.tsx';
 import { Mark } from './mark.tsx';

@@ -1,5 +1,5 @@
-import type { StatementResultJson } from '../../../src/client/index.ts';
-import { spreadsheetCsv } from '../../../src/core/csv.ts';
+import type { StatementResultJson } from '../../../src/base/client/index.ts';
+import { spreadsheetCsv } from '../../../src/base/core/csv.ts';
 import { useWords } from '../data/settings.tsx';
 
 /** The answer to an SQL statement. */

@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { useLayoutEffect, useRef, useState } from 'react';
-import { completeSql, wordBefore } from '../../../src/core/complete-sql.ts';
+import { completeSql, wordBefore } from '../../../src/base/core/complete-sql.ts';
 import { sqlTablesQuery } from '../data/sql-tables.ts';
 import { useWords } from '../data/settings.tsx';
 

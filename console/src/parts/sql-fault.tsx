@@ -1,4 +1,4 @@
-import { KlusterError, type SqlFaultJson } from '../../../src/client/index.ts';
+import { KlusterError, type SqlFaultJson } from '../../../src/base/client/index.ts';
 import { useWords } from '../data/settings.tsx';
 import type { SqlOutcome } from '../data/sql-session.ts';
 import { Notice, Problem } from './notices.tsx';

@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import type { TableJson } from '../../../src/client/index.ts';
+import type { TableJson } from '../../../src/base/client/index.ts';
 import { useWords } from '../data/settings.tsx';
 import { tableDefinitionQuery } from '../data/tables.ts';
 import { Loading, Problem } from './notices.tsx';

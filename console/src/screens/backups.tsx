@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { useState } from 'react';
-import type { ClusterMapJson } from '../../../src/client/index.ts';
+import type { ClusterMapJson } from '../../../src/base/client/index.ts';
 import {
   backupsQuery,
   momentBefore,

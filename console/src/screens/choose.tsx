@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { useState } from 'react';
-import { plainText } from '../../../src/core/titles/plain-words.ts';
+import { plainText } from '../../../src/base/core/titles/plain-words.ts';
 import type { JobType } from '../data/job-types.ts';
 import { jobTypesQuery } from '../data/queries.ts';
 import { useSettings } from '../data/settings.tsx';

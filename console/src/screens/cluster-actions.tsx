@@ -1,4 +1,4 @@
-import type { ClusterMapJson } from '../../../src/client/index.ts';
+import type { ClusterMapJson } from '../../../src/base/client/index.ts';
 import { useWords } from '../data/settings.tsx';
 import { ActionButton, type Action } from '../parts/action-button.tsx';
 

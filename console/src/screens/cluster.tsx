@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { getRouteApi, Link } from '@tanstack/react-router';
 import { lazy, Suspense, useCallback } from 'react';
-import type { ClusterMapJson } from '../../../src/client/index.ts';
+import type { ClusterMapJson } from '../../../src/base/client/index.ts';
 import type { StatementSearch } from '../data/activity.ts';
 import { clusterHealthText, pairRoleText, toneOf, troubleText } from '../data/health.ts';
 import { liveFiguresQuery } from '../data/live-figures.ts';

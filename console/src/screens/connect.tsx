@@ -1,4 +1,4 @@
-import type { ClusterMapJson } from '../../../src/client/index.ts';
+import type { ClusterMapJson } from '../../../src/base/client/index.ts';
 import { useApplicationUser } from '../data/application-user.ts';
 import { clusterWord } from '../data/cluster-word.ts';
 import { useWords } from '../data/settings.tsx';

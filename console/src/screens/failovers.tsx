@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { getRouteApi, Link } from '@tanstack/react-router';
-import type { ClusterMapJson } from '../../../src/client/index.ts';
+import type { ClusterMapJson } from '../../../src/base/client/index.ts';
 import { beganAt, hasFailed } from '../data/failover-moments.ts';
 import { failoversQuery } from '../data/queries.ts';
 import { useWords } from '../data/settings.tsx';

@@ -1,8 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { useMemo, useState, type ReactNode } from 'react';
-import type { ClusterMapJson, SeriesGapJson, SeriesJson } from '../../../src/client/index.ts';
-import { figures as knownFigures, type Figure } from '../../../src/core/figures.ts';
+import type { ClusterMapJson, SeriesGapJson, SeriesJson } from '../../../src/base/client/index.ts';
+import { figures as knownFigures, type Figure } from '../../../src/base/core/figures.ts';
 import { chartPlan, type ChartPlan, type PlannedChart } from '../data/chart-plans.ts';
 import { failoversQuery, jobsQuery } from '../data/queries.ts';
 import { seriesQuery, spans, type Span } from '../data/series.ts';

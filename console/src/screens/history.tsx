@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { getRouteApi, Link } from '@tanstack/react-router';
-import type { EventJson } from '../../../src/client/index.ts';
+import type { EventJson } from '../../../src/base/client/index.ts';
 import { historyQuery } from '../data/queries.ts';
 import { useWords } from '../data/settings.tsx';
 import { EventList } from '../parts/event-list.tsx';

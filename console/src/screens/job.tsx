@@ -1,6 +1,6 @@
 import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query';
 import { getRouteApi, Link } from '@tanstack/react-router';
-import type { JobErrorJson, JobJson, PlanJson } from '../../../src/client/index.ts';
+import type { JobErrorJson, JobJson, PlanJson } from '../../../src/base/client/index.ts';
 import { client } from '../data/client.ts';
 import { isReport } from '../data/imports.ts';
 import { CheckReport } from '../parts/check-report.tsx';

@@ -1,5 +1,5 @@
 import { Link } from '@tanstack/react-router';
-import type { KnownMachineJson } from '../../../src/client/index.ts';
+import type { KnownMachineJson } from '../../../src/base/client/index.ts';
 import { statusText } from '../data/health.ts';
 import { useWords } from '../data/settings.tsx';
 import { useTopology } from '../data/topology.ts';

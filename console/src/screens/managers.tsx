@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import type { ManagersJson } from '../../../src/client/index.ts';
-import { serverHealth } from '../../../src/core/health.ts';
+import type { ManagersJson } from '../../../src/base/client/index.ts';
+import { serverHealth } from '../../../src/base/core/health.ts';
 import { serverText, statusText, toneOf } from '../data/health.ts';
 import { managersQuery } from '../data/queries.ts';
 import { useWords } from '../data/settings.tsx';

@@ -5,8 +5,8 @@ import type {
   ProxyMapJson,
   ShardMapJson,
   StorageNodeMapJson,
-} from '../../../src/client/index.ts';
-import { serverHealth } from '../../../src/core/health.ts';
+} from '../../../src/base/client/index.ts';
+import { serverHealth } from '../../../src/base/core/health.ts';
 import { useApplicationUser } from '../data/application-user.ts';
 import { conditionText, serverText, storageTone, toneOf } from '../data/health.ts';
 import { clusterWord } from '../data/cluster-word.ts';

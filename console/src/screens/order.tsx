@@ -1,8 +1,8 @@
 import { getRouteApi } from '@tanstack/react-router';
 import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query';
 import { useDeferredValue, useEffect, useState, type FormEvent } from 'react';
-import type { AnswerJson, PreviewJson } from '../../../src/client/index.ts';
-import { plainText, type Form } from '../../../src/core/titles/plain-words.ts';
+import type { AnswerJson, PreviewJson } from '../../../src/base/client/index.ts';
+import { plainText, type Form } from '../../../src/base/core/titles/plain-words.ts';
 import { client } from '../data/client.ts';
 import type { JobType, Parameter } from '../data/job-types.ts';
 import { previewQuery } from '../data/preview.ts';

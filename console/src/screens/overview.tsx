@@ -1,7 +1,7 @@
 import type { Tone } from '../data/tone.ts';
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import type { ClusterMapJson, KnownMachineJson } from '../../../src/client/index.ts';
+import type { ClusterMapJson, KnownMachineJson } from '../../../src/base/client/index.ts';
 import { pairRoleText, toneOf, troubleText } from '../data/health.ts';
 import { historyQuery, jobsQuery, lastingAlarmsQuery, managersQuery } from '../data/queries.ts';
 import { useWords } from '../data/settings.tsx';

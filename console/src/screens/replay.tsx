@@ -1,6 +1,6 @@
 import { Link } from '@tanstack/react-router';
 import { useEffect, useState } from 'react';
-import type { FailoverJson } from '../../../src/client/index.ts';
+import type { FailoverJson } from '../../../src/base/client/index.ts';
 import { beganAt, hasFailed, momentsOf, type Moment } from '../data/failover-moments.ts';
 import { useWords } from '../data/settings.tsx';
 import type { Tone } from '../data/tone.ts';

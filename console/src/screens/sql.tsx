@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import type { ClusterMapJson } from '../../../src/client/index.ts';
+import type { ClusterMapJson } from '../../../src/base/client/index.ts';
 import { databasesQuery } from '../data/queries.ts';
 import { useWords } from '../data/settings.tsx';
 import { useSqlSession, type SqlOutcome } from '../data/sql-session.ts';

@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import type { TableJson } from '../../../src/client/index.ts';
+import type { TableJson } from '../../../src/base/client/index.ts';
 import { useSettings } from '../data/settings.tsx';
 import { shardRate, tableKey, tableRate, tablesQuery, type ReadTables } from '../data/tables.ts';
 import { valueText } from '../parts/chart-scale.ts';

@@ -2,7 +2,7 @@ import { Dialog } from '@base-ui/react/dialog';
 import { useQuery } from '@tanstack/react-query';
 import { useNavigate } from '@tanstack/react-router';
 import { useEffect, useState, type KeyboardEvent } from 'react';
-import type { TopologyJson } from '../../../src/client/index.ts';
+import type { TopologyJson } from '../../../src/base/client/index.ts';
 import { statusText } from '../data/health.ts';
 import { jobTypesQuery, everythingQuery } from '../data/queries.ts';
 import { useWords } from '../data/settings.tsx';

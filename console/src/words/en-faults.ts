@@ -1,4 +1,4 @@
-import type { AlarmType, FailoverJson } from '../../../src/client/index.ts';
+import type { AlarmType, FailoverJson } from '../../../src/base/client/index.ts';
 
 type Cause = NonNullable<FailoverJson['failure']>['cause'];
 type Advice = Readonly<Record<AlarmType | 'job', readonly [title: string, toDo: string]>>;

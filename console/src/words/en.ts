@@ -1,6 +1,6 @@
 import { enActivity } from './en-activity.ts';
-import { choiceTitle } from '../../../src/core/titles/choices.ts';
-import { jobTypeTitle } from '../../../src/core/titles/job-types.ts';
+import { choiceTitle } from '../../../src/base/core/titles/choices.ts';
+import { jobTypeTitle } from '../../../src/base/core/titles/job-types.ts';
 import { enFaults } from './en-faults.ts';
 import { enImport } from './en-import.ts';
 import { enStandby } from './en-standby.ts';

@@ -1,4 +1,4 @@
-import type { ErrorName } from '../../../src/core/errors/catalogue.ts';
+import type { ErrorName } from '../../../src/base/core/errors/catalogue.ts';
 import { zhImportErrors } from './zh-import-errors.ts';
 import { zhStandbyErrors } from './zh-standby-errors.ts';
 

@@ -1,4 +1,4 @@
-import type { importErrors } from '../../../src/imports/core/errors/import-errors.ts';
+import type { importErrors } from '../../../src/base/core/errors/import-errors.ts';
 
 export const zhImportErrors: Readonly<
   Record<keyof typeof importErrors, readonly [meaning: string, hint: string]>

@@ -1,4 +1,4 @@
-import type { standbyErrors } from '../../../src/standby/core/errors/standby-errors.ts';
+import type { standbyErrors } from '../../../src/base/core/errors/standby-errors.ts';
 
 export const zhStandbyErrors: Readonly<
   Record<keyof typeof standbyErrors, readonly [meaning: string, hint: string]>

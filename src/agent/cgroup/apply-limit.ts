@@ -1,7 +1,7 @@
-import { hasCode } from '../../core/errors/has-code.ts';
-import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
-import type { CpuLimit } from '../../core/model.ts';
-import type { ProcessIdentity } from '../../system/process-identity.ts';
+import { hasCode } from '../../base/core/errors/has-code.ts';
+import { errorText, KlusterError } from '../../base/core/errors/kluster-error.ts';
+import type { CpuLimit } from '../../base/core/model.ts';
+import type { ProcessIdentity } from '../../base/system/process-identity.ts';
 import type { InstanceRecord } from '../instance-record.ts';
 import type { CgroupDriver } from './driver.ts';
 

@@ -1,4 +1,4 @@
-import type { CpuLimit } from '../../core/model.ts';
+import type { CpuLimit } from '../../base/core/model.ts';
 
 /** The kernel's cpu controller for instances; each instance has a group `kluster/<id>`. */
 export interface CgroupDriver {

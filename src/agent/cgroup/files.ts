@@ -7,8 +7,8 @@ import {
   rmdirSync,
   writeFileSync,
 } from 'node:fs';
-import { hasCode } from '../../core/errors/has-code.ts';
-import { pause } from '../../core/timing.ts';
+import { hasCode } from '../../base/core/errors/has-code.ts';
+import { pause } from '../../base/core/timing.ts';
 
 /**
  * Synchronous on purpose: the files are in memory, and a new process must be in its group before it forks.

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { CpuLimit } from '../../core/model.ts';
+import type { CpuLimit } from '../../base/core/model.ts';
 import { coresOfQuota, periodUs, quotaUs, type CgroupDriver } from './driver.ts';
 import { makeGroup, readControl, removeGroup, writeControl } from './files.ts';
 

@@ -5,11 +5,11 @@ import type {
   FileRequest,
   MachineFile,
   MachineFiles,
-} from '../../core/diagnostics/machine-files.ts';
-import { shownMembers, shownSettings } from '../../core/diagnostics/shown-settings.ts';
-import { unlessMissing } from '../../core/errors/has-code.ts';
-import { engineKinds } from '../../engines/registry.ts';
-import { readPlainFile } from '../../system/plain-file.ts';
+} from '../../base/core/diagnostics/machine-files.ts';
+import { shownMembers, shownSettings } from '../../base/core/diagnostics/shown-settings.ts';
+import { unlessMissing } from '../../base/core/errors/has-code.ts';
+import { engineKinds } from '../../base/engines/registry.ts';
+import { readPlainFile } from '../../base/system/plain-file.ts';
 import { readRecord, recordDirectory } from '../instance-record.ts';
 import { logEnd } from './log-end.ts';
 

@@ -1,9 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
-import { entriesOf, entryCleaner, timeOf, type LogFormat } from '../../core/diagnostics/log-entries.ts';
-import type { FileContent, FileRequest } from '../../core/diagnostics/machine-files.ts';
-import { chunks } from '../../core/worker-pool.ts';
-import { logParts } from '../../system/bounded-log.ts';
-import { readPart, withPlainFile } from '../../system/plain-file.ts';
+import { entriesOf, entryCleaner, timeOf, type LogFormat } from '../../base/core/diagnostics/log-entries.ts';
+import type { FileContent, FileRequest } from '../../base/core/diagnostics/machine-files.ts';
+import { chunks } from '../../base/core/worker-pool.ts';
+import { logParts } from '../../base/system/bounded-log.ts';
+import { readPart, withPlainFile } from '../../base/system/plain-file.ts';
 
 /** Between two of these, the process does its other work, such as heartbeats. */
 const entriesAtOnce = 200;

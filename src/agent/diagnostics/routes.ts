@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import Type from 'typebox';
-import { logBytes } from '../../core/diagnostics/machine-files.ts';
+import { logBytes } from '../../base/core/diagnostics/machine-files.ts';
 import { parseBody } from '../bodies.ts';
 import { localFiles, type MachinePlaces } from './local-files.ts';
 
@@ -10,7 +10,7 @@ const Body = Type.Object({
   logBytes: Type.Integer({ minimum: logBytes.least, maximum: logBytes.most }),
 });
 
-/** `/v1/diagnostics` of `src/core/agent-protocol.ts`. */
+/** `/v1/diagnostics` of `src/base/core/agent-protocol.ts`. */
 export function addDiagnosticsRoutes(server: FastifyInstance, places: MachinePlaces): void {
   const files = localFiles(places);
   server.get('/v1/diagnostics', async () => ({ files: await files.list() }));

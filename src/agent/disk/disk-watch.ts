@@ -1,8 +1,8 @@
 import { statfs } from 'node:fs/promises';
-import type { DiskReport } from '../../core/agent-protocol.ts';
-import { errorText } from '../../core/errors/kluster-error.ts';
-import { whenAborted } from '../../core/timing.ts';
-import { startPeriodic, type Periodic } from '../../system/periodic.ts';
+import type { DiskReport } from '../../base/core/agent-protocol.ts';
+import { errorText } from '../../base/core/errors/kluster-error.ts';
+import { whenAborted } from '../../base/core/timing.ts';
+import { startPeriodic, type Periodic } from '../../base/system/periodic.ts';
 import type { WriteOutcome, WriteProbe } from './write-probe.ts';
 
 const mebibyte = 1024 * 1024;

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { DiskReport } from '../../core/agent-protocol.ts';
-import type { EngineUser } from '../../engines/installation/installation.ts';
+import type { DiskReport } from '../../base/core/agent-protocol.ts';
+import type { EngineUser } from '../../base/engines/installation/installation.ts';
 import { availableBytes, DiskWatch } from './disk-watch.ts';
 import { WriteProbe } from './write-probe.ts';
 

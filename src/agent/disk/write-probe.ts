@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import type { EngineUser } from '../../engines/installation/installation.ts';
-import { asUser, cleanEnvironment } from '../../system/run-program.ts';
+import type { EngineUser } from '../../base/engines/installation/installation.ts';
+import { asUser, cleanEnvironment } from '../../base/system/run-program.ts';
 
 /** Typical size of an engine's write. The block is overwritten, so it needs no additional space. */
 const blockBytes = 4096;

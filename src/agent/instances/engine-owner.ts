@@ -1,16 +1,16 @@
 import { lstat } from 'node:fs/promises';
-import { hasCode } from '../../core/errors/has-code.ts';
-import { KlusterError } from '../../core/errors/kluster-error.ts';
-import { pause } from '../../core/timing.ts';
-import type { EngineInstance } from '../../engines/engine.ts';
-import { chownTree } from '../../system/file-tree.ts';
-import type { EngineUser } from '../../engines/installation/installation.ts';
+import { hasCode } from '../../base/core/errors/has-code.ts';
+import { KlusterError } from '../../base/core/errors/kluster-error.ts';
+import { pause } from '../../base/core/timing.ts';
+import type { EngineInstance } from '../../base/engines/engine.ts';
+import { chownTree } from '../../base/system/file-tree.ts';
+import type { EngineUser } from '../../base/engines/installation/installation.ts';
 import {
   findBelow,
   findByArgument,
   sendSignal,
   type ProcessIdentity,
-} from '../../system/process-identity.ts';
+} from '../../base/system/process-identity.ts';
 
 const endMs = 5_000;
 const pollMs = 20;

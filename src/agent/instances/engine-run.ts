@@ -1,15 +1,15 @@
-import { linkedSignal, withDeadline } from '../../core/abort.ts';
-import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
-import { pause, within } from '../../core/timing.ts';
-import type { EngineInstance } from '../../engines/engine.ts';
-import type { ProcessIdentity } from '../../system/process-identity.ts';
+import { linkedSignal, withDeadline } from '../../base/core/abort.ts';
+import { KlusterError, errorText } from '../../base/core/errors/kluster-error.ts';
+import { pause, within } from '../../base/core/timing.ts';
+import type { EngineInstance } from '../../base/engines/engine.ts';
+import type { ProcessIdentity } from '../../base/system/process-identity.ts';
 import type { CgroupDriver } from '../cgroup/driver.ts';
 import { engineProcesses, takeOver } from './engine-owner.ts';
-import { EngineProcess, type ProcessExit } from '../../engines/engine-process.ts';
+import { EngineProcess, type ProcessExit } from '../../base/engines/engine-process.ts';
 import { endsInOrder } from './shut-down.ts';
 import { restoreTemporary, type OwnedDirectories } from './instance-directories.ts';
 import { fileSize, logSince, errorLines } from './log-tail.ts';
-import { assertPortsFree } from '../../system/ports.ts';
+import { assertPortsFree } from '../../base/system/ports.ts';
 
 /** Binding to this address shows whether a port is free on all addresses. */
 const everyAddress = '0.0.0.0';

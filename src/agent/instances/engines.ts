@@ -1,16 +1,21 @@
-import type { Account, EngineVersion, InstalledEngine, InstanceSpec } from '../../core/agent-protocol.ts';
-import { KlusterError } from '../../core/errors/kluster-error.ts';
-import type { InstanceId } from '../../core/ids.ts';
-import type { EngineCapabilities, EngineInstance } from '../../engines/engine.ts';
-import type { EngineKind, LocalEngine } from '../../engines/engine-kind.ts';
+import type {
+  Account,
+  EngineVersion,
+  InstalledEngine,
+  InstanceSpec,
+} from '../../base/core/agent-protocol.ts';
+import { KlusterError } from '../../base/core/errors/kluster-error.ts';
+import type { InstanceId } from '../../base/core/ids.ts';
+import type { EngineCapabilities, EngineInstance } from '../../base/engines/engine.ts';
+import type { EngineKind, LocalEngine } from '../../base/engines/engine-kind.ts';
 import {
   engineUser,
   type EngineInstallation,
   type EngineUser,
-} from '../../engines/installation/installation.ts';
-import { MachineCertificate } from '../../trust/engines/machine-certificate.ts';
-import { engineKinds } from '../../engines/registry.ts';
-import { TemplateStore } from '../../engines/template.ts';
+} from '../../base/engines/installation/installation.ts';
+import { MachineCertificate } from '../../base/engines/machine-certificate.ts';
+import { engineKinds } from '../../base/engines/registry.ts';
+import { TemplateStore } from '../../base/engines/template.ts';
 
 interface EnginesOptions {
   /** For the certificate of the machine. */

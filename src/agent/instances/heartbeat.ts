@@ -1,8 +1,8 @@
-import { withDeadline } from '../../core/abort.ts';
-import type { InstanceHealth, InstanceView } from '../../core/agent-protocol.ts';
-import { errorText } from '../../core/errors/kluster-error.ts';
-import { startPeriodic, type Periodic } from '../../system/periodic.ts';
-import type { EngineCapabilities, HeartbeatSession } from '../../engines/engine.ts';
+import { withDeadline } from '../../base/core/abort.ts';
+import type { InstanceHealth, InstanceView } from '../../base/core/agent-protocol.ts';
+import { errorText } from '../../base/core/errors/kluster-error.ts';
+import { startPeriodic, type Periodic } from '../../base/system/periodic.ts';
+import type { EngineCapabilities, HeartbeatSession } from '../../base/engines/engine.ts';
 import { Standing } from './standing.ts';
 
 export interface HeartbeatOptions {

@@ -1,13 +1,18 @@
 import { lstat, readdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { hasCode, unlessMissing } from '../../core/errors/has-code.ts';
-import { KlusterError } from '../../core/errors/kluster-error.ts';
-import type { InstanceId } from '../../core/ids.ts';
-import { makeBaseDirectory, makeOwnDirectory, removeTree, syncDirectory } from '../../system/file-tree.ts';
-import type { EngineUser } from '../../engines/installation/installation.ts';
-import { moveFile, readPlainFile } from '../../system/plain-file.ts';
-import { replaceFile } from '../../system/replace-file.ts';
-import { isTemporary } from '../../system/socket-path.ts';
+import { hasCode, unlessMissing } from '../../base/core/errors/has-code.ts';
+import { KlusterError } from '../../base/core/errors/kluster-error.ts';
+import type { InstanceId } from '../../base/core/ids.ts';
+import {
+  makeBaseDirectory,
+  makeOwnDirectory,
+  removeTree,
+  syncDirectory,
+} from '../../base/system/file-tree.ts';
+import type { EngineUser } from '../../base/engines/installation/installation.ts';
+import { moveFile, readPlainFile } from '../../base/system/plain-file.ts';
+import { replaceFile } from '../../base/system/replace-file.ts';
+import { isTemporary } from '../../base/system/socket-path.ts';
 
 /** A file in every directory of an instance, with the token of its record. */
 export const markerFile = '.kluster-instance';

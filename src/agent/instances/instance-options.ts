@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
-import type { InstanceView } from '../../core/agent-protocol.ts';
-import type { EngineInstance } from '../../engines/engine.ts';
+import type { InstanceView } from '../../base/core/agent-protocol.ts';
+import type { EngineInstance } from '../../base/engines/engine.ts';
 import type { CgroupDriver } from '../cgroup/driver.ts';
 import type { InstanceRecord, RecordStore } from '../instance-record.ts';
 

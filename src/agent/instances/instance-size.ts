@@ -1,5 +1,5 @@
-import type { InstanceSize, InstanceSpec } from '../../core/agent-protocol.ts';
-import { instanceSize } from '../../engines/instance-spec.ts';
+import type { InstanceSize, InstanceSpec } from '../../base/core/agent-protocol.ts';
+import { instanceSize } from '../../base/engines/instance-spec.ts';
 import { parseSpec } from '../bodies.ts';
 
 const isSize = ([name]: readonly [string, unknown]): boolean => Object.hasOwn(instanceSize.properties, name);

@@ -1,5 +1,5 @@
-import { KlusterError } from '../../core/errors/kluster-error.ts';
-import { unknownVersion } from '../../engines/installed.ts';
+import { KlusterError } from '../../base/core/errors/kluster-error.ts';
+import { unknownVersion } from '../../base/engines/installed.ts';
 import type { InstanceRecord } from '../instance-record.ts';
 import { capabilityOf } from './engines.ts';
 import type { InstanceOptions } from './instance-options.ts';

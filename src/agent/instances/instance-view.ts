@@ -1,6 +1,6 @@
 import { machine } from 'node:os';
-import type { InstanceView } from '../../core/agent-protocol.ts';
-import type { EngineInstance } from '../../engines/engine.ts';
+import type { InstanceView } from '../../base/core/agent-protocol.ts';
+import type { EngineInstance } from '../../base/engines/engine.ts';
 import type { InstanceRecord } from '../instance-record.ts';
 import { sizeOf } from './instance-size.ts';
 

@@ -1,14 +1,19 @@
-import type { FormerSetting, InstanceState, InstanceView, StopRequest } from '../../core/agent-protocol.ts';
-import { linkedSignal } from '../../core/abort.ts';
-import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
-import type { CpuLimit } from '../../core/model.ts';
-import { SerialQueue } from '../../core/serial-queue.ts';
-import type { DataCopies, EngineInstance } from '../../engines/engine.ts';
-import { processTree } from '../../system/process-identity.ts';
+import type {
+  FormerSetting,
+  InstanceState,
+  InstanceView,
+  StopRequest,
+} from '../../base/core/agent-protocol.ts';
+import { linkedSignal } from '../../base/core/abort.ts';
+import { KlusterError, errorText } from '../../base/core/errors/kluster-error.ts';
+import type { CpuLimit } from '../../base/core/model.ts';
+import { SerialQueue } from '../../base/core/serial-queue.ts';
+import type { DataCopies, EngineInstance } from '../../base/engines/engine.ts';
+import { processTree } from '../../base/system/process-identity.ts';
 import { whenNotBusy } from '../cgroup/files.ts';
 import { engineProcesses } from './engine-owner.ts';
 import { capabilityOf } from './engines.ts';
-import type { ProcessExit } from '../../engines/engine-process.ts';
+import type { ProcessExit } from '../../base/engines/engine-process.ts';
 import { afterEnd } from './shut-down.ts';
 import { EngineRun } from './engine-run.ts';
 import { applyCpuLimit, changeCpuLimit } from '../cgroup/apply-limit.ts';

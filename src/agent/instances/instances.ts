@@ -10,17 +10,17 @@ import type {
   InstanceView,
   StrayProcess,
   Strays,
-} from '../../core/agent-protocol.ts';
-import { isDeadlineError } from '../../core/abort.ts';
-import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
-import type { InstanceId } from '../../core/ids.ts';
-import { sortedJson, type Json, type JsonObject } from '../../core/json.ts';
-import { resealedText } from '../../trust/core/reseal.ts';
-import { unseal } from '../../trust/core/seal.ts';
-import type { EngineInstance } from '../../engines/engine.ts';
-import { unknownVersion } from '../../engines/installed.ts';
-import { lockFile, type FileLock } from '../../system/file-lock.ts';
-import { LogWatch, type WatchedLog } from '../../system/bounded-log.ts';
+} from '../../base/core/agent-protocol.ts';
+import { isDeadlineError } from '../../base/core/abort.ts';
+import { KlusterError, errorText } from '../../base/core/errors/kluster-error.ts';
+import type { InstanceId } from '../../base/core/ids.ts';
+import { sortedJson, type Json, type JsonObject } from '../../base/core/json.ts';
+import { resealedText } from '../../base/core/trust/reseal.ts';
+import { unseal } from '../../base/core/trust/seal.ts';
+import type { EngineInstance } from '../../base/engines/engine.ts';
+import { unknownVersion } from '../../base/engines/installed.ts';
+import { lockFile, type FileLock } from '../../base/system/file-lock.ts';
+import { LogWatch, type WatchedLog } from '../../base/system/bounded-log.ts';
 import { AccountsText, parseBody, parseSpec } from '../bodies.ts';
 import { detectCgroup } from '../cgroup/detect.ts';
 import { tokened, type CgroupDriver } from '../cgroup/driver.ts';

@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
-import { unlessMissing } from '../../core/errors/has-code.ts';
-import { withPlainFile } from '../../system/plain-file.ts';
+import { unlessMissing } from '../../base/core/errors/has-code.ts';
+import { withPlainFile } from '../../base/system/plain-file.ts';
 
 const longest = 64 * 1024;
 const longestLine = 400;

@@ -1,6 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { unlessMissing } from '../../core/errors/has-code.ts';
+import { unlessMissing } from '../../base/core/errors/has-code.ts';
 import { parseInstanceRecord } from '../instance-record.ts';
 
 /** The instances of a state directory with their versions. It only reads, because their agent may run. */

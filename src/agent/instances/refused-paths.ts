@@ -1,7 +1,7 @@
 import { lstat, readlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { hasCode } from '../../core/errors/has-code.ts';
-import type { RefusedPath } from '../../core/agent-protocol.ts';
+import { hasCode } from '../../base/core/errors/has-code.ts';
+import type { RefusedPath } from '../../base/core/agent-protocol.ts';
 import { markerFile } from './instance-directories.ts';
 
 /** Files that identify the data directory of a server, of Kluster or any other. */

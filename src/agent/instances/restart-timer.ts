@@ -1,4 +1,4 @@
-import { doubledDelayMs, pause } from '../../core/timing.ts';
+import { doubledDelayMs, pause } from '../../base/core/timing.ts';
 
 /** Delays between automatic restarts. They double, and start again after a stable run. */
 export class Backoff {

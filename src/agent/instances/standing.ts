@@ -1,8 +1,8 @@
-import { withDeadline } from '../../core/abort.ts';
-import type { InstanceStanding } from '../../core/agent-protocol.ts';
-import { BranchAges } from '../../core/global-transaction.ts';
-import type { StandingSample, StandingSession } from '../../engines/engine.ts';
-import { startPeriodic, type Periodic } from '../../system/periodic.ts';
+import { withDeadline } from '../../base/core/abort.ts';
+import type { InstanceStanding } from '../../base/core/agent-protocol.ts';
+import { BranchAges } from '../../base/core/global-transaction.ts';
+import type { StandingSample, StandingSession } from '../../base/engines/engine.ts';
+import { startPeriodic, type Periodic } from '../../base/system/periodic.ts';
 
 export interface StandingOptions {
   /** Opens a session; null if the engine refuses it. */

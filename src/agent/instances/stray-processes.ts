@@ -1,6 +1,6 @@
 import { join, relative } from 'node:path';
-import type { StrayProcess } from '../../core/agent-protocol.ts';
-import { findBelow } from '../../system/process-identity.ts';
+import type { StrayProcess } from '../../base/core/agent-protocol.ts';
+import { findBelow } from '../../base/system/process-identity.ts';
 import type { OwnedDirectories } from './instance-directories.ts';
 
 /** Engine processes of a user with a directory directly below `base` that belongs to no instance. */

@@ -1,5 +1,5 @@
-import type { InstanceView } from '../../core/agent-protocol.ts';
-import type { EngineInstance } from '../../engines/engine.ts';
+import type { InstanceView } from '../../base/core/agent-protocol.ts';
+import type { EngineInstance } from '../../base/engines/engine.ts';
 import { InstanceDisks } from '../disk/shared-watch.ts';
 import { HealthOfRuns } from './heartbeat.ts';
 

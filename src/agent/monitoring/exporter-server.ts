@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Logger } from 'pino';
-import { errorText, toKlusterError } from '../../core/errors/kluster-error.ts';
-import { metricsContentType } from '../../core/metrics.ts';
-import { colonAddress, type HostPort } from '../../core/model.ts';
-import { doubledDelayMs, pause } from '../../core/timing.ts';
+import { errorText, toKlusterError } from '../../base/core/errors/kluster-error.ts';
+import { metricsContentType } from '../../base/core/metrics.ts';
+import { colonAddress, type HostPort } from '../../base/core/model.ts';
+import { doubledDelayMs, pause } from '../../base/core/timing.ts';
 import type { MetricAccess } from './metric-access.ts';
 
 export interface ExporterServerOptions {

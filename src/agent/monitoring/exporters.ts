@@ -1,9 +1,9 @@
 import type { Logger } from 'pino';
-import type { ExporterView } from '../../core/agent-protocol.ts';
-import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
-import type { InstanceId } from '../../core/ids.ts';
-import { colonAddress } from '../../core/model.ts';
-import { within } from '../../core/timing.ts';
+import type { ExporterView } from '../../base/core/agent-protocol.ts';
+import { KlusterError, errorText } from '../../base/core/errors/kluster-error.ts';
+import type { InstanceId } from '../../base/core/ids.ts';
+import { colonAddress } from '../../base/core/model.ts';
+import { within } from '../../base/core/timing.ts';
 import { capabilityOf } from '../instances/engines.ts';
 import type { Instance } from '../instances/instance.ts';
 import type { Instances } from '../instances/instances.ts';

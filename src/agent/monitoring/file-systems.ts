@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises';
-import type { Metric, MetricLabels } from '../../core/metrics.ts';
-import { within } from '../../core/timing.ts';
+import type { Metric, MetricLabels } from '../../base/core/metrics.ts';
+import { within } from '../../base/core/timing.ts';
 
 interface Mount {
   readonly mountpoint: string;

@@ -1,6 +1,6 @@
-import { withDeadline } from '../../core/abort.ts';
-import { metricsText, gauge, type Metric, type MetricLabels } from '../../core/metrics.ts';
-import type { EngineExporter } from '../../engines/engine.ts';
+import { withDeadline } from '../../base/core/abort.ts';
+import { metricsText, gauge, type Metric, type MetricLabels } from '../../base/core/metrics.ts';
+import type { EngineExporter } from '../../base/engines/engine.ts';
 
 export interface MetricsOptions {
   readonly exporter: EngineExporter;

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { hostname, release, version } from 'node:os';
-import { gauge, type Metric, type MetricSample } from '../../core/metrics.ts';
+import { gauge, type Metric, type MetricSample } from '../../base/core/metrics.ts';
 import { FileSystems } from './file-systems.ts';
 
 /** Clock ticks per second in /proc, independent of the kernel's timer: sysconf(3), _SC_CLK_TCK. */

@@ -1,12 +1,12 @@
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import type { Logger } from 'pino';
-import { bearerToken, tokenAmong, tokenDigest } from '../../trust/core/bearer-tokens.ts';
-import { errorText, KlusterError } from '../../core/errors/kluster-error.ts';
-import { hostName, isLoopback } from '../../core/url-host.ts';
-import { localReaders, unsealReaders, type MetricReaders } from '../../trust/core/metric-readers.ts';
-import { readPlainFile } from '../../system/plain-file.ts';
-import { replaceFile } from '../../system/replace-file.ts';
+import { bearerToken, tokenAmong, tokenDigest } from '../../base/core/trust/bearer-tokens.ts';
+import { errorText, KlusterError } from '../../base/core/errors/kluster-error.ts';
+import { hostName, isLoopback } from '../../base/core/url-host.ts';
+import { localReaders, unsealReaders, type MetricReaders } from '../../base/core/trust/metric-readers.ts';
+import { readPlainFile } from '../../base/system/plain-file.ts';
+import { replaceFile } from '../../base/system/replace-file.ts';
 
 interface MetricAccessOptions {
   /** File that keeps the manager's answer for the next start. */

@@ -1,5 +1,5 @@
 import type { FastifyInstance } from 'fastify';
-import { metricsContentType, metricsText, type Metric } from '../../core/metrics.ts';
+import { metricsContentType, metricsText, type Metric } from '../../base/core/metrics.ts';
 import type { Instances } from '../instances/instances.ts';
 import type { MetricAccess } from './metric-access.ts';
 import type { MachineMetrics } from './machine-metrics.ts';

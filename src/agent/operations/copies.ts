@@ -1,5 +1,5 @@
-import { instanceId } from '../../core/ids.ts';
-import type { DataCopies } from '../../engines/engine.ts';
+import { instanceId } from '../../base/core/ids.ts';
+import type { DataCopies } from '../../base/engines/engine.ts';
 import { capabilityOf } from '../instances/engines.ts';
 import type { Instances } from '../instances/instances.ts';
 

@@ -1,6 +1,6 @@
-import { withDeadline } from '../../core/abort.ts';
-import type { DataCopies } from '../../engines/engine.ts';
-import { readDelay } from '../../engines/mysql/replication/replication-lag.ts';
+import { withDeadline } from '../../base/core/abort.ts';
+import type { DataCopies } from '../../base/engines/engine.ts';
+import { readDelay } from '../../base/engines/mysql/replication/replication-lag.ts';
 
 /** In ms. Short copies are never slowed down. */
 const intervalMs = 2000;

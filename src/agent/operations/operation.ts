@@ -1,6 +1,6 @@
 import type { Static, TSchema } from 'typebox';
-import type { OperationProgress } from '../../core/agent-protocol.ts';
-import type { Json } from '../../core/json.ts';
+import type { OperationProgress } from '../../base/core/agent-protocol.ts';
+import type { Json } from '../../base/core/json.ts';
 import type { Instances } from '../instances/instances.ts';
 import { parseBody } from '../bodies.ts';
 

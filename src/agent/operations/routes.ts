@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import Type from 'typebox';
-import type { JsonObject } from '../../core/json.ts';
+import type { JsonObject } from '../../base/core/json.ts';
 import { parseBody } from '../bodies.ts';
 import type { Operations } from './operations.ts';
 

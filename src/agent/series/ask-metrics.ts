@@ -1,5 +1,5 @@
-import { withDeadline } from '../../core/abort.ts';
-import type { Metric } from '../../core/metrics.ts';
+import { withDeadline } from '../../base/core/abort.ts';
+import type { Metric } from '../../base/core/metrics.ts';
 import type { Instance } from '../instances/instance.ts';
 
 /**

@@ -1,5 +1,5 @@
-import type { LiveSeries } from '../../core/agent-protocol.ts';
-import { FigureMeter } from '../../engines/figure-meter.ts';
+import type { LiveSeries } from '../../base/core/agent-protocol.ts';
+import { FigureMeter } from '../../base/engines/figure-meter.ts';
 import type { Instances } from '../instances/instances.ts';
 import { askMetrics } from './ask-metrics.ts';
 import type { RecordedValues } from './ring-file.ts';

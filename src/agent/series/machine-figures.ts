@@ -1,11 +1,11 @@
-import type { MachineFigure } from '../../core/figures.ts';
+import type { MachineFigure } from '../../base/core/figures.ts';
 import {
   extreme,
   total,
   type FigureSource,
   type FigureSources,
   type Look,
-} from '../../engines/figure-meter.ts';
+} from '../../base/engines/figure-meter.ts';
 
 const value = (look: Look): FigureSource => ({ as: 'value', look });
 const rate = (look: Look): FigureSource => ({ as: 'rate', look });

@@ -5,14 +5,14 @@ import {
   type InstanceView,
   type RecordedSeries,
   type SeriesRequest,
-} from '../../core/agent-protocol.ts';
-import { errorText } from '../../core/errors/kluster-error.ts';
-import { figures, recordMs, type Figure } from '../../core/figures.ts';
-import type { InstanceId } from '../../core/ids.ts';
-import { SerialQueue } from '../../core/serial-queue.ts';
-import { startPeriodic, type Periodic } from '../../system/periodic.ts';
-import { sharedAbort } from '../../core/shared-abort.ts';
-import { FigureMeter } from '../../engines/figure-meter.ts';
+} from '../../base/core/agent-protocol.ts';
+import { errorText } from '../../base/core/errors/kluster-error.ts';
+import { figures, recordMs, type Figure } from '../../base/core/figures.ts';
+import type { InstanceId } from '../../base/core/ids.ts';
+import { SerialQueue } from '../../base/core/serial-queue.ts';
+import { startPeriodic, type Periodic } from '../../base/system/periodic.ts';
+import { sharedAbort } from '../../base/core/shared-abort.ts';
+import { FigureMeter } from '../../base/engines/figure-meter.ts';
 import type { Instances } from '../instances/instances.ts';
 import type { MachineMetrics } from '../monitoring/machine-metrics.ts';
 import { machineFigureSources } from './machine-figures.ts';

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import Type from 'typebox';
 import Value from 'typebox/value';
-import { hasCode } from '../../core/errors/has-code.ts';
-import { keptMs, recordMs } from '../../core/figures.ts';
-import { SerialQueue } from '../../core/serial-queue.ts';
-import { readPart } from '../../system/plain-file.ts';
-import { replaceFile } from '../../system/replace-file.ts';
+import { hasCode } from '../../base/core/errors/has-code.ts';
+import { keptMs, recordMs } from '../../base/core/figures.ts';
+import { SerialQueue } from '../../base/core/serial-queue.ts';
+import { readPart } from '../../base/system/plain-file.ts';
+import { replaceFile } from '../../base/system/replace-file.ts';
 
 /** Number of records in a file. */
 const capacity = keptMs / recordMs;

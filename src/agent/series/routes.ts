@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import Type from 'typebox';
-import { recordMs } from '../../core/figures.ts';
+import { recordMs } from '../../base/core/figures.ts';
 import { parseBody } from '../bodies.ts';
 import type { LiveFigures } from './live-figures.ts';
 import type { SeriesRecorder } from './recorder.ts';

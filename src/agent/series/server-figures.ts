@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import { cpus } from 'node:os';
 import type { Instance } from '../instances/instance.ts';
-import { hasCode } from '../../core/errors/has-code.ts';
-import type { SerialQueue } from '../../core/serial-queue.ts';
-import type { RecordedFigures } from '../../engines/engine.ts';
-import { FigureMeter } from '../../engines/figure-meter.ts';
-import { filesBelow } from '../../system/file-tree.ts';
+import { hasCode } from '../../base/core/errors/has-code.ts';
+import type { SerialQueue } from '../../base/core/serial-queue.ts';
+import type { RecordedFigures } from '../../base/engines/engine.ts';
+import { FigureMeter } from '../../base/engines/figure-meter.ts';
+import { filesBelow } from '../../base/system/file-tree.ts';
 import { askMetrics } from './ask-metrics.ts';
 import type { RecordedValues } from './ring-file.ts';
 

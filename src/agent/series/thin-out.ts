@@ -1,5 +1,5 @@
-import type { RecordedGap, RecordedSeries, SeriesRequest } from '../../core/agent-protocol.ts';
-import { keptMs, recordMs, type Figure } from '../../core/figures.ts';
+import type { RecordedGap, RecordedSeries, SeriesRequest } from '../../base/core/agent-protocol.ts';
+import { keptMs, recordMs, type Figure } from '../../base/core/figures.ts';
 import type { FoundRecords, TickRange } from './ring-file.ts';
 
 type Thinned = Omit<RecordedSeries, 'of'>;

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
 
 const pauseMs = 100;
 /** Errors of a manager that is stopped or busy, or whose metadata server does not answer. */

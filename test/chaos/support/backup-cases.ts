@@ -1,4 +1,4 @@
-import type { JsonObject } from '../../../src/core/json.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
 import { backupDirectory, type MissionCase, type SweepState } from './mission-case.ts';
 
 /** All machines of a sweep share the disk of the host. */

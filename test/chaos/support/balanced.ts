@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { preparedBranches } from '../../../src/engines/mysql/replication/xa.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { numberOf, textOf, type SqlAddress } from '../../../src/engines/sql.ts';
+import { preparedBranches } from '../../../src/base/engines/mysql/replication/xa.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { numberOf, textOf, type SqlAddress } from '../../../src/base/engines/sql.ts';
 import { shardAccounts, type ShardTransfers } from './audit.ts';
 import type { ChaosCluster } from './chaos-cluster.ts';
 

@@ -1,12 +1,16 @@
 import { join } from 'node:path';
-import { unseal } from '../../../src/trust/core/seal.ts';
-import type { ClusterJson, StorageNodeJson } from '../../../src/core/api/rest-types.ts';
-import { readChannel, startApplier, stopApplier } from '../../../src/engines/mysql/replication/channel.ts';
-import { normalApplierWorkers } from '../../../src/engines/mysql/profile.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { numberOf, textOf, type SqlAddress, type SqlRow } from '../../../src/engines/sql.ts';
-import { readTextFile } from '../../../src/system/json-file.ts';
+import { unseal } from '../../../src/base/core/trust/seal.ts';
+import type { ClusterJson, StorageNodeJson } from '../../../src/base/core/api/rest-types.ts';
+import {
+  readChannel,
+  startApplier,
+  stopApplier,
+} from '../../../src/base/engines/mysql/replication/channel.ts';
+import { normalApplierWorkers } from '../../../src/base/engines/mysql/profile.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { numberOf, textOf, type SqlAddress, type SqlRow } from '../../../src/base/engines/sql.ts';
+import { readTextFile } from '../../../src/base/system/json-file.ts';
 import { worker } from '../../support/run/workers.ts';
 import { ProcessInstallation } from '../../support/installation-process.ts';
 import { endProcess, leftProcesses } from '../../support/leftovers.ts';

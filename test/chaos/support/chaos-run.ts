@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
-import { numberOf, textOf } from '../../../src/engines/sql.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
+import { numberOf, textOf } from '../../../src/base/engines/sql.ts';
 import { askDoctor, isIdle } from '../../support/healthy.ts';
 import { BankTransfers, ComputeAudit, DirectAudit, ShardTransfers, type Workload } from './audit.ts';
 import { balanced } from './balanced.ts';

@@ -1,5 +1,5 @@
-import { colonAddress, underscoreAddress } from '../../../src/core/model.ts';
-import type { JsonObject } from '../../../src/core/json.ts';
+import { colonAddress, underscoreAddress } from '../../../src/base/core/model.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
 import { restoreCases } from './restore-cases.ts';
 import {
   backupDirectory,

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { SqlAddress } from '../../../src/engines/sql.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { type ChaosCluster } from './chaos-cluster.ts';
 import type { Direction } from './network.ts';
 import type { Random } from './random.ts';

@@ -1,10 +1,10 @@
 import { cp, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
-import { clusterId } from '../../../src/core/ids.ts';
-import type { JobJson } from '../../../src/core/api/rest-types.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { readTextFile } from '../../../src/system/json-file.ts';
+import { clusterScope } from '../../../src/control/catalog/trust/credentials.ts';
+import { clusterId } from '../../../src/base/core/ids.ts';
+import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { readTextFile } from '../../../src/base/system/json-file.ts';
 import { catalogAccount } from '../../support/catalog/catalog-account.ts';
 import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { ProcessInstallation } from '../../support/installation-process.ts';

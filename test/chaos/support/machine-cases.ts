@@ -1,4 +1,4 @@
-import type { JsonObject } from '../../../src/core/json.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
 import { machineParas, portRange, type TestMachine } from '../../support/installation.ts';
 import type { MissionCase, SweepState } from './mission-case.ts';
 

@@ -1,6 +1,6 @@
-import { underscoreAddress } from '../../../src/core/model.ts';
-import type { JsonObject } from '../../../src/core/json.ts';
-import type { MetadataNodeJson } from '../../../src/core/api/rest-types.ts';
+import { underscoreAddress } from '../../../src/base/core/model.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
+import type { MetadataNodeJson } from '../../../src/base/core/api/rest-types.ts';
 import type { MissionCase, SweepJob, SweepState } from './mission-case.ts';
 
 const metadata = { cluster_id: '-1' } as const;

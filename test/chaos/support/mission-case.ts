@@ -1,10 +1,10 @@
-import type { JsonObject } from '../../../src/core/json.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
 import type {
   ClusterJson,
   ComputeNodeJson,
   MetadataNodeJson,
   StorageNodeJson,
-} from '../../../src/core/api/rest-types.ts';
+} from '../../../src/base/core/api/rest-types.ts';
 import type { TestMachine } from '../../support/installation.ts';
 
 /** The state of the installation when a job of the sweep is submitted. */

@@ -1,4 +1,4 @@
-import type { JsonObject } from '../../../src/core/json.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
 import { clusterId, clusterOf, shardId, shardOf, type MissionCase, type SweepState } from './mission-case.ts';
 
 /** Checks that the moved table has all its rows, and drops it. */

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
-import { colonAddress } from '../../../src/core/model.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
+import { colonAddress } from '../../../src/base/core/model.ts';
 import { askDoctor } from '../../support/healthy.ts';
 import { storageNodes, type ChaosCluster } from './chaos-cluster.ts';
 

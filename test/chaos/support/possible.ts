@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
 
 const run = promisify(execFile);
 

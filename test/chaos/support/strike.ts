@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { JsonObject } from '../../../src/core/json.ts';
-import type { JobJson } from '../../../src/core/api/rest-types.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
+import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
 import { answered } from './answered.ts';
 import type { Faults, ProcessInstallation } from '../../support/installation-process.ts';
 

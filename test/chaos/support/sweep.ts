@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
 import type { Attempt } from './attempt.ts';
 import { Ground, type GroundOptions } from './ground.ts';
 

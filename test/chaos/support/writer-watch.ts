@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
-import { colonAddress, type HostPort } from '../../../src/core/model.ts';
-import { readChannel } from '../../../src/engines/mysql/replication/channel.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { readSemiSync } from '../../../src/engines/mysql/replication/semi-sync.ts';
-import { numberOf, type SqlAddress, type SqlSession } from '../../../src/engines/sql.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
+import { colonAddress, type HostPort } from '../../../src/base/core/model.ts';
+import { readChannel } from '../../../src/base/engines/mysql/replication/channel.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { readSemiSync } from '../../../src/base/engines/mysql/replication/semi-sync.ts';
+import { numberOf, type SqlAddress, type SqlSession } from '../../../src/base/engines/sql.ts';
 import type { Timeline } from './timeline.ts';
 
 /** The state of one node at one moment. */

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { enginesDirectory } from '../../../src/engines/installation/installation.ts';
-import type { SqlAddress } from '../../../src/engines/sql.ts';
-import { runOrFail, runProgram } from '../../../src/setup/run-program.ts';
+import { enginesDirectory } from '../../../src/base/engines/installation/installation.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
+import { runOrFail, runProgram } from '../../../src/control/setup/run-program.ts';
 import { runStatements, withSecondComputeNode, withServers } from '../servers.ts';
 
 type Command = readonly [file: string, ...args: string[]];

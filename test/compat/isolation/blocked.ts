@@ -1,4 +1,4 @@
-import type { SqlAddress } from '../../../src/engines/sql.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 
 const waitsHere = 'SELECT pid, wait_event_type, wait_event, pg_blocking_pids(pid) FROM pg_stat_activity';
 

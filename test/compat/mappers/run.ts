@@ -1,8 +1,8 @@
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { enginesDirectory } from '../../../src/engines/installation/installation.ts';
-import type { SqlAddress } from '../../../src/engines/sql.ts';
-import { runOrFail, runProgram } from '../../../src/setup/run-program.ts';
+import { enginesDirectory } from '../../../src/base/engines/installation/installation.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
+import { runOrFail, runProgram } from '../../../src/control/setup/run-program.ts';
 import { runStatements, withServers } from '../servers.ts';
 
 const mappers = ['typeorm', 'sequelize', 'drizzle'];

@@ -1,7 +1,7 @@
 import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { SqlAddress } from '../../../src/engines/sql.ts';
-import { runProgram } from '../../../src/setup/run-program.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
+import { runProgram } from '../../../src/control/setup/run-program.ts';
 import { PythonTools } from '../../support/python-tools.ts';
 import type { Failure, Outcome, Suite } from './suite.ts';
 

@@ -1,6 +1,6 @@
 import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { SqlAddress } from '../../../src/engines/sql.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { withServers, type Compared } from '../servers.ts';
 import { differenceOf } from './differences.ts';
 import type { Failure, Outcome, Suite } from './suite.ts';

@@ -1,4 +1,4 @@
-import type { SqlAddress } from '../../../src/engines/sql.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 
 export interface Failure {
   /** The name by which the test can be run again. */

@@ -1,4 +1,4 @@
-import { findMysql } from '../../../src/engines/installation/installation.ts';
+import { findMysql } from '../../../src/base/engines/installation/installation.ts';
 import { tours } from '../../support/tours/all-tours.ts';
 import { testTour, Tour } from '../../support/tours/tour.ts';
 import { mysqlChoice, renumberedMysql } from '../../support/update/mysql-versions.ts';

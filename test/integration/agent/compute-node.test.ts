@@ -1,9 +1,10 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { startAgent, type Agent } from '../../../src/agent/agent.ts';
-import type { AgentClient } from '../../../src/client/agent.ts';
-import { instanceId } from '../../../src/core/ids.ts';
+import type { Agent } from '../../../src/agent/agent.ts';
+import type { AgentClient } from '../../../src/base/client/agent.ts';
+import { instanceId } from '../../../src/base/core/ids.ts';
+import { startAgent } from '../../../src/main/agent.ts';
 import {
   accountFor,
   agentOptions,

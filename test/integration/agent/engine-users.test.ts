@@ -3,13 +3,18 @@ import { lstat, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startAgent, type Agent } from '../../../src/agent/agent.ts';
-import type { AgentClient } from '../../../src/client/agent.ts';
-import { instanceId, type InstanceId } from '../../../src/core/ids.ts';
-import { engineUser, findPostgres, type EngineUser } from '../../../src/engines/installation/installation.ts';
-import { postgresEngine } from '../../../src/engines/postgres/engine.ts';
-import { identityOf } from '../../../src/system/process-identity.ts';
-import { postgresLayout } from '../../../src/engines/postgres/layout.ts';
+import type { Agent } from '../../../src/agent/agent.ts';
+import type { AgentClient } from '../../../src/base/client/agent.ts';
+import { instanceId, type InstanceId } from '../../../src/base/core/ids.ts';
+import {
+  engineUser,
+  findPostgres,
+  type EngineUser,
+} from '../../../src/base/engines/installation/installation.ts';
+import { postgresEngine } from '../../../src/base/engines/postgres/engine.ts';
+import { identityOf } from '../../../src/base/system/process-identity.ts';
+import { postgresLayout } from '../../../src/base/engines/postgres/layout.ts';
+import { startAgent } from '../../../src/main/agent.ts';
 import {
   accountFor,
   agentOptions,

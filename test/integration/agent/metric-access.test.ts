@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { startAgent } from '../../../src/agent/agent.ts';
-import { tokenDigest } from '../../../src/trust/core/bearer-tokens.ts';
-import { sealReaders } from '../../../src/trust/core/metric-readers.ts';
-import { machineKey } from '../../../src/trust/core/machine-keys.ts';
+import { tokenDigest } from '../../../src/base/core/trust/bearer-tokens.ts';
+import { sealReaders } from '../../../src/base/core/trust/metric-readers.ts';
+import { machineKey } from '../../../src/base/core/trust/machine-keys.ts';
+import { startAgent } from '../../../src/main/agent.ts';
 import { agentOptions, testSecret } from '../../support/agent-fixture.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 

@@ -1,15 +1,15 @@
 import { readFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { startAgent } from '../../../src/agent/agent.ts';
-import { readKeys } from '../../../src/trust/agent/read-keys.ts';
+import { readKeys } from '../../../src/agent/trust/read-keys.ts';
 import { shutDownInstances } from '../../../src/agent/instances/shut-down.ts';
-import type { Account } from '../../../src/core/agent-protocol.ts';
-import { instanceId } from '../../../src/core/ids.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { isSuperReadOnly, makeWritable } from '../../../src/engines/mysql/replication/read-only.ts';
-import { requireAcknowledgements } from '../../../src/engines/mysql/replication/semi-sync.ts';
-import { EngineSqlError } from '../../../src/engines/sql-error.ts';
-import type { SqlSession } from '../../../src/engines/sql.ts';
+import type { Account } from '../../../src/base/core/agent-protocol.ts';
+import { instanceId } from '../../../src/base/core/ids.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { isSuperReadOnly, makeWritable } from '../../../src/base/engines/mysql/replication/read-only.ts';
+import { requireAcknowledgements } from '../../../src/base/engines/mysql/replication/semi-sync.ts';
+import { EngineSqlError } from '../../../src/base/engines/sql-error.ts';
+import type { SqlSession } from '../../../src/base/engines/sql.ts';
+import { startAgent } from '../../../src/main/agent.ts';
 import { accountFor, agentOptions, mysqlSpec, testClient } from '../../support/agent-fixture.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 

@@ -3,21 +3,22 @@ import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { startAgent, type Agent } from '../../../src/agent/agent.ts';
+import type { Agent } from '../../../src/agent/agent.ts';
 import { detectCgroup } from '../../../src/agent/cgroup/detect.ts';
-import { AgentClient } from '../../../src/client/agent.ts';
-import type { InstanceSpec } from '../../../src/core/agent-protocol.ts';
-import { instanceId } from '../../../src/core/ids.ts';
+import { AgentClient } from '../../../src/base/client/agent.ts';
+import type { InstanceSpec } from '../../../src/base/core/agent-protocol.ts';
+import { instanceId } from '../../../src/base/core/ids.ts';
 import {
   machineKey,
   machineKeys,
   machineKeysText,
   newMachineSecret,
   orderKey,
-} from '../../../src/trust/core/machine-keys.ts';
-import { clockHeader, signRequest } from '../../../src/trust/core/request-signature.ts';
-import { sealFor } from '../../../src/trust/core/sealed-letter.ts';
-import { tablePass, type TablePass } from '../../../src/trust/core/table-pass.ts';
+} from '../../../src/base/core/trust/machine-keys.ts';
+import { clockHeader, signRequest } from '../../../src/base/core/trust/request-signature.ts';
+import { sealFor } from '../../../src/base/core/trust/sealed-letter.ts';
+import { tablePass, type TablePass } from '../../../src/base/core/trust/table-pass.ts';
+import { startAgent } from '../../../src/main/agent.ts';
 import {
   agentOptions,
   eventually,

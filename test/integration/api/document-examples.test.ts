@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { isJsonObject, type JsonObject } from '../../../src/core/json.ts';
+import { isJsonObject, type JsonObject } from '../../../src/base/core/json.ts';
 import { CatalogProbe } from '../../support/catalog/catalog-probe.ts';
 import { readClusterPage, type ClusterPage } from '../../support/fakes/console-model.ts';
 import { TestInstallation } from '../../support/installation.ts';

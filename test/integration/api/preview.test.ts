@@ -1,11 +1,11 @@
 import { userInfo } from 'node:os';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { includesRole, roles } from '../../../src/core/api/roles.ts';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { colonAddress } from '../../../src/core/model.ts';
-import type { JobRequestJson, PlanJson, PreviewJson } from '../../../src/core/api/rest-types.ts';
-import { ManagerClient } from '../../../src/client/manager.ts';
-import { immediateJobs, missions } from '../../../src/manager/job-types.ts';
+import { includesRole, roles } from '../../../src/base/core/api/roles.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { colonAddress } from '../../../src/base/core/model.ts';
+import type { JobRequestJson, PlanJson, PreviewJson } from '../../../src/base/core/api/rest-types.ts';
+import { ManagerClient } from '../../../src/base/client/manager.ts';
+import { immediateJobs, missions } from '../../../src/main/job-types.ts';
 import type { SweepState } from '../../chaos/support/mission-case.ts';
 import { missionCases, testedElsewhere } from '../../chaos/support/mission-cases.ts';
 import {

@@ -1,12 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import mysql from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { ManagerClient } from '../../../src/client/manager.ts';
-import type { TokenRequestJson } from '../../../src/core/api/rest-types.ts';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
-import type { JsonObject } from '../../../src/core/json.ts';
-import type { HostPort } from '../../../src/core/model.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
+import { ManagerClient } from '../../../src/base/client/manager.ts';
+import type { TokenRequestJson } from '../../../src/base/core/api/rest-types.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
+import type { HostPort } from '../../../src/base/core/model.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
 import { diagnostics, leaks } from '../../support/api/diagnostics-archive.ts';
 import { leakingPlaces } from '../../support/api/leaking-places.ts';
 import { kluster } from '../../support/command-line.ts';

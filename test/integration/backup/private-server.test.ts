@@ -1,11 +1,14 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { makeOwnDirectory } from '../../../src/system/file-tree.ts';
-import { engineUser, findMysql } from '../../../src/engines/installation/installation.ts';
-import { layoutBelow, makePlaces } from '../../../src/engines/mysql/layout.ts';
-import { withPrivateServer, type PrivateServer } from '../../../src/backups/engines/mysql/private-server.ts';
-import { findBelow } from '../../../src/system/process-identity.ts';
+import { makeOwnDirectory } from '../../../src/base/system/file-tree.ts';
+import { engineUser, findMysql } from '../../../src/base/engines/installation/installation.ts';
+import { layoutBelow, makePlaces } from '../../../src/base/engines/mysql/layout.ts';
+import {
+  withPrivateServer,
+  type PrivateServer,
+} from '../../../src/base/engines/mysql/copies/private-server.ts';
+import { findBelow } from '../../../src/base/system/process-identity.ts';
 import { mysqlSpec } from '../../support/agent-fixture.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 

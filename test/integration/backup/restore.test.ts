@@ -1,7 +1,7 @@
 import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { textOf } from '../../../src/engines/sql.ts';
+import { textOf } from '../../../src/base/engines/sql.ts';
 import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts';
 import { succeeds } from '../../support/command-line.ts';
 import { askDoctor, expectHealthy } from '../../support/healthy.ts';

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { pino } from 'pino';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Catalog } from '../../../src/catalog/catalog.ts';
-import type { MetadataDatabase } from '../../../src/catalog/database/database.ts';
-import type { NewToken } from '../../../src/trust/catalog/tokens.ts';
-import { auditLog } from '../../../src/manager/audit-log.ts';
-import { tokenDirectory } from '../../../src/trust/manager/token-directory.ts';
+import { Catalog } from '../../../src/control/catalog/catalog.ts';
+import type { MetadataDatabase } from '../../../src/control/catalog/database/database.ts';
+import type { NewToken } from '../../../src/control/catalog/trust/tokens.ts';
+import { auditLog } from '../../../src/control/manager/audit-log.ts';
+import { tokenDirectory } from '../../../src/control/manager/token-directory.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 
 let server: MetadataServer;

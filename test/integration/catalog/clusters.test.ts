@@ -1,14 +1,14 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { Backup } from '../../../src/backups/catalog/backups.ts';
-import { Catalog } from '../../../src/catalog/catalog.ts';
-import { metadataPurpose } from '../../../src/catalog/compute-access.ts';
-import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
-import type { MetadataDatabase } from '../../../src/catalog/database/database.ts';
-import { giveMissingAccess } from '../../../src/catalog/missing-access.ts';
-import { firstRow, numberOf, textOf } from '../../../src/catalog/database/sql.ts';
-import { instanceId, jobId } from '../../../src/core/ids.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { quoteIdentifier } from '../../../src/engines/mysql/session/quote.ts';
+import type { Backup } from '../../../src/control/catalog/backups/backups.ts';
+import { Catalog } from '../../../src/control/catalog/catalog.ts';
+import { metadataPurpose } from '../../../src/control/catalog/compute-access.ts';
+import { clusterScope } from '../../../src/control/catalog/trust/credentials.ts';
+import type { MetadataDatabase } from '../../../src/control/catalog/database/database.ts';
+import { giveMissingAccess } from '../../../src/control/catalog/missing-access.ts';
+import { firstRow, numberOf, textOf } from '../../../src/control/catalog/database/sql.ts';
+import { instanceId, jobId } from '../../../src/base/core/ids.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { quoteIdentifier } from '../../../src/base/engines/mysql/session/quote.ts';
 import { makeCluster, newMachine, type MadeCluster } from '../../support/catalog/catalog-fixtures.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 

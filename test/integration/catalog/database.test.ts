@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { MetadataDatabase } from '../../../src/catalog/database/database.ts';
-import { isDuplicate } from '../../../src/catalog/database/metadata-error.ts';
-import { dateOf } from '../../../src/catalog/database/columns.ts';
-import { firstRow, numberOf, textOf, type Sql } from '../../../src/catalog/database/sql.ts';
-import { openMetadataReading } from '../../../src/manager/metadata/metadata-reading.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { MetadataDatabase } from '../../../src/control/catalog/database/database.ts';
+import { isDuplicate } from '../../../src/control/catalog/database/metadata-error.ts';
+import { dateOf } from '../../../src/control/catalog/database/columns.ts';
+import { firstRow, numberOf, textOf, type Sql } from '../../../src/control/catalog/database/sql.ts';
+import { openMetadataReading } from '../../../src/control/manager/metadata/metadata-reading.ts';
 import { FreezingProxy } from '../../support/fakes/freezing-proxy.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 

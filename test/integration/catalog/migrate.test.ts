@@ -2,15 +2,15 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import type { MetadataDatabase } from '../../../src/catalog/database/database.ts';
-import { createMetadataDatabase, migrate } from '../../../src/catalog/database/migrate.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import type { MetadataDatabase } from '../../../src/control/catalog/database/database.ts';
+import { createMetadataDatabase, migrate } from '../../../src/control/catalog/database/migrate.ts';
 import {
   checksumOf,
   defaultMigrationsDirectory,
   readMigrations,
-} from '../../../src/catalog/database/migration-files.ts';
-import { textOf } from '../../../src/catalog/database/sql.ts';
+} from '../../../src/control/catalog/database/migration-files.ts';
+import { textOf } from '../../../src/control/catalog/database/sql.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 
 let server: MetadataServer;

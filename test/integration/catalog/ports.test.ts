@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { MetadataDatabase } from '../../../src/catalog/database/database.ts';
-import { Machines, type MachineKey } from '../../../src/catalog/nodes/machines.ts';
-import { Ports, portStride } from '../../../src/catalog/nodes/ports.ts';
-import { textOrNull, type Sql } from '../../../src/catalog/database/sql.ts';
-import type { PortRange } from '../../../src/core/model.ts';
+import type { MetadataDatabase } from '../../../src/control/catalog/database/database.ts';
+import { Machines, type MachineKey } from '../../../src/control/catalog/nodes/machines.ts';
+import { Ports, portStride } from '../../../src/control/catalog/nodes/ports.ts';
+import { textOrNull, type Sql } from '../../../src/control/catalog/database/sql.ts';
+import type { PortRange } from '../../../src/base/core/model.ts';
 import { newMachine } from '../../support/catalog/catalog-fixtures.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 

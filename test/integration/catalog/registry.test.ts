@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Catalog } from '../../../src/catalog/catalog.ts';
-import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
-import type { MetadataDatabase } from '../../../src/catalog/database/database.ts';
-import { textOf } from '../../../src/catalog/database/sql.ts';
-import { clusterId } from '../../../src/core/ids.ts';
+import { Catalog } from '../../../src/control/catalog/catalog.ts';
+import { clusterScope } from '../../../src/control/catalog/trust/credentials.ts';
+import type { MetadataDatabase } from '../../../src/control/catalog/database/database.ts';
+import { textOf } from '../../../src/control/catalog/database/sql.ts';
+import { clusterId } from '../../../src/base/core/ids.ts';
 import { newMachine } from '../../support/catalog/catalog-fixtures.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 

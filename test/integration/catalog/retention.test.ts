@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Catalog } from '../../../src/catalog/catalog.ts';
-import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
-import type { MetadataDatabase } from '../../../src/catalog/database/database.ts';
-import { forgetEndedJobs } from '../../../src/catalog/jobs.ts';
-import { numberOf, textOf } from '../../../src/catalog/database/sql.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { forgetDecisions } from '../../../src/ha/watch/forget-decisions.ts';
+import { Catalog } from '../../../src/control/catalog/catalog.ts';
+import { clusterScope } from '../../../src/control/catalog/trust/credentials.ts';
+import type { MetadataDatabase } from '../../../src/control/catalog/database/database.ts';
+import { forgetEndedJobs } from '../../../src/control/catalog/jobs.ts';
+import { numberOf, textOf } from '../../../src/control/catalog/database/sql.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { forgetDecisions } from '../../../src/control/ha/watch/forget-decisions.ts';
 import { makeCluster, newMachine } from '../../support/catalog/catalog-fixtures.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { MetadataDatabase } from '../../../src/catalog/database/database.ts';
-import { numberOf, textOf, type SqlRow } from '../../../src/catalog/database/sql.ts';
-import type { SqlSession } from '../../../src/engines/sql.ts';
+import type { MetadataDatabase } from '../../../src/control/catalog/database/database.ts';
+import { numberOf, textOf, type SqlRow } from '../../../src/control/catalog/database/sql.ts';
+import type { SqlSession } from '../../../src/base/engines/sql.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 import { publicSchema } from '../../support/catalog/public-schema.ts';
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { begunSnapshot } from '../../../src/engines/postgres/definitions.ts';
-import type { SqlSession } from '../../../src/engines/sql.ts';
+import { begunSnapshot } from '../../../src/base/engines/postgres/definitions.ts';
+import type { SqlSession } from '../../../src/base/engines/sql.ts';
 import { CatalogProbe } from '../../support/catalog/catalog-probe.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';

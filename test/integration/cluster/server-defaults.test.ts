@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
-import { clusterId } from '../../../src/core/ids.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { serverSettings } from '../../../src/engines/server-settings.ts';
-import type { SqlAddress, SqlSession } from '../../../src/engines/sql.ts';
+import { clusterScope } from '../../../src/control/catalog/trust/credentials.ts';
+import { clusterId } from '../../../src/base/core/ids.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { serverSettings } from '../../../src/base/engines/server-settings.ts';
+import type { SqlAddress, SqlSession } from '../../../src/base/engines/sql.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 

@@ -1,9 +1,9 @@
 import { readdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { defineApplicationRole } from '../../../src/engines/postgres/application-role.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import type { SqlAddress } from '../../../src/engines/sql.ts';
+import { defineApplicationRole } from '../../../src/base/engines/postgres/application-role.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { postgresWithExtension } from '../../support/compute-engines.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { startPostgresServer, type PostgresServer } from '../../support/postgres-server.ts';

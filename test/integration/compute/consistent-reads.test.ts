@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import type { Client } from 'pg';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { applyTopology } from '../../../src/engines/postgres/topology.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { applyTopology } from '../../../src/base/engines/postgres/topology.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { someoneWaits } from '../../support/clusters/lock-waits.ts';
 import { rowsAt } from '../../support/second-compute-node.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
-import { definitionLogTable } from '../../../src/catalog/logs/cluster-logs.ts';
+import { definitionLogTable } from '../../../src/control/catalog/logs/cluster-logs.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { dieAt } from '../../support/clusters/dying-session.ts';
 import { inTheWay, sessionIn, someoneWaits } from '../../support/clusters/lock-waits.ts';

@@ -1,9 +1,9 @@
 import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { readReferencingTables, readViolatedKeys } from '../../../src/engines/postgres/orphans.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { readReferencingTables, readViolatedKeys } from '../../../src/base/engines/postgres/orphans.ts';
 import { statementsWith } from '../../support/sql/statement-counts.ts';
-import { readShardedTables } from '../../../src/engines/postgres/sharded-tables.ts';
+import { readShardedTables } from '../../../src/base/engines/postgres/sharded-tables.ts';
 import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { computeKeyAreas } from '../../support/sql/compute-key-areas.ts';
 import {

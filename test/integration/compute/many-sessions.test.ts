@@ -2,8 +2,8 @@ import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { rowsAt } from '../../support/second-compute-node.ts';
-import { preparedBranches } from '../../../src/engines/mysql/replication/xa.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { preparedBranches } from '../../../src/base/engines/mysql/replication/xa.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
 
 /** Number of parallel sessions with transactions on both shards. */
 

@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { Client } from 'pg';
 import { beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { applyTopology } from '../../../src/engines/postgres/topology.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { applyTopology } from '../../../src/base/engines/postgres/topology.ts';
 import { postgresWithExtension } from '../../support/compute-engines.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import {

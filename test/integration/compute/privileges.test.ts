@@ -1,9 +1,9 @@
 import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
-import { defineApplicationRole } from '../../../src/engines/postgres/application-role.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { readPostgresMetrics } from '../../../src/engines/postgres/metrics/read-metrics.ts';
-import { readShardedTables } from '../../../src/engines/postgres/sharded-tables.ts';
+import { defineApplicationRole } from '../../../src/base/engines/postgres/application-role.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { readPostgresMetrics } from '../../../src/base/engines/postgres/metrics/read-metrics.ts';
+import { readShardedTables } from '../../../src/base/engines/postgres/sharded-tables.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
 

@@ -1,6 +1,6 @@
 import type { Client } from 'pg';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { MysqlSession, openMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { MysqlSession, openMysql } from '../../../src/base/engines/mysql/session/connection.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { rowsAt } from '../../support/second-compute-node.ts';
 

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import type { HostPort } from '../../../src/core/model.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import type { HostPort } from '../../../src/base/core/model.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { FreezingProxy } from '../../support/fakes/freezing-proxy.ts';
 

@@ -1,6 +1,6 @@
 import { Client } from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { applierBlockers } from '../../../src/engines/mysql/replication/lock-holders.ts';
+import { applierBlockers } from '../../../src/base/engines/mysql/replication/lock-holders.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 import { rowsAt, startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';

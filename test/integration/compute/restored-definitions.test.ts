@@ -1,22 +1,22 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import { beforeAll, expect, test, vi } from 'vitest';
-import { adoptDefinitions } from '../../../src/backups/catalog/adopt-definitions.ts';
-import { Catalog } from '../../../src/catalog/catalog.ts';
-import { metadataPurpose, newMetadataAccount } from '../../../src/catalog/compute-access.ts';
-import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
+import { adoptDefinitions } from '../../../src/features/backups/catalog/adopt-definitions.ts';
+import { Catalog } from '../../../src/control/catalog/catalog.ts';
+import { metadataPurpose, newMetadataAccount } from '../../../src/control/catalog/compute-access.ts';
+import { clusterScope } from '../../../src/control/catalog/trust/credentials.ts';
 import {
   readDefinitions,
   readSequences,
   type ClusterDefinitions,
-} from '../../../src/catalog/logs/definitions.ts';
-import { clusterId, shardId, type ClusterId } from '../../../src/core/ids.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { replaceIdentity } from '../../../src/engines/mysql/shard-identity.ts';
-import { defineApplicationRole } from '../../../src/engines/postgres/application-role.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { awaitDefinitions } from '../../../src/engines/postgres/definitions.ts';
-import type { SqlAddress } from '../../../src/engines/sql.ts';
+} from '../../../src/control/catalog/logs/definitions.ts';
+import { clusterId, shardId, type ClusterId } from '../../../src/base/core/ids.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { replaceIdentity } from '../../../src/base/engines/mysql/shard-identity.ts';
+import { defineApplicationRole } from '../../../src/base/engines/postgres/application-role.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { awaitDefinitions } from '../../../src/base/engines/postgres/definitions.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { simpleTextSearch } from '../../support/compute-engines.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { rowsAt, startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';

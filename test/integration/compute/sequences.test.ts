@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
 import { eventually } from '../../support/agent-fixture.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { Drawing } from '../../support/random-numbers.ts';

@@ -1,8 +1,8 @@
 import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
 import { eventually } from '../../support/catalog/catalog-probe.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { applyTopology } from '../../../src/engines/postgres/topology.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { applyTopology } from '../../../src/base/engines/postgres/topology.ts';
 import { heardOn, patiently } from '../../support/clusters/cluster-messages.ts';
 import { simpleTextSearch } from '../../support/compute-engines.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';

@@ -1,7 +1,7 @@
 import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
-import { rowSecurityOf } from '../../../src/backups/agent/table-rows/row-security.ts';
-import { withTextSession } from '../../../src/engines/postgres/text-session.ts';
+import { rowSecurityOf } from '../../../src/features/backups/agent/table-rows/row-security.ts';
+import { withTextSession } from '../../../src/base/engines/postgres/text-session.ts';
 import { postgresWithExtension } from '../../support/compute-engines.ts';
 import { besideEarlierNode } from '../../support/earlier-node.ts';
 import { Pgbench } from '../../support/pgbench.ts';

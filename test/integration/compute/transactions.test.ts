@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { preparedBranches } from '../../../src/engines/mysql/replication/xa.ts';
-import { numberOf, type SqlSession } from '../../../src/engines/sql.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { preparedBranches } from '../../../src/base/engines/mysql/replication/xa.ts';
+import { numberOf, type SqlSession } from '../../../src/base/engines/sql.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 
 let node: ComputeNode;

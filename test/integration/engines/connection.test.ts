@@ -1,9 +1,9 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { EngineSqlError } from '../../../src/engines/sql-error.ts';
-import type { SqlAddress, SqlSession } from '../../../src/engines/sql.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { EngineSqlError } from '../../../src/base/engines/sql-error.ts';
+import type { SqlAddress, SqlSession } from '../../../src/base/engines/sql.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 import { startPostgresServer, type PostgresServer } from '../../support/postgres-server.ts';
 

@@ -3,7 +3,7 @@ import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { engineUser, findMysql, findPostgres } from '../../../src/engines/installation/installation.ts';
+import { engineUser, findMysql, findPostgres } from '../../../src/base/engines/installation/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 const run = promisify(execFile);

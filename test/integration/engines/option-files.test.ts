@@ -3,8 +3,8 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { findMysql } from '../../../src/engines/installation/installation.ts';
-import { optionLines } from '../../../src/engines/mysql/options.ts';
+import { findMysql } from '../../../src/base/engines/installation/installation.ts';
+import { optionLines } from '../../../src/base/engines/mysql/options.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 test.each([String.raw`/it's "a\b"`, '/a" # b', '/a\\', String.raw`/a\" #; ü`])(

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ComputeNode, StorageNode } from '../../../src/core/model.ts';
-import { readShardIdentity } from '../../../src/engines/postgres/shards.ts';
-import { numberOf, textOf } from '../../../src/engines/sql.ts';
+import type { ComputeNode, StorageNode } from '../../../src/base/core/model.ts';
+import { readShardIdentity } from '../../../src/base/engines/postgres/shards.ts';
+import { numberOf, textOf } from '../../../src/base/engines/sql.ts';
 import { CatalogProbe, eventually, type ProbedShard } from '../../support/catalog/catalog-probe.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { onMetadata } from '../../support/nothing-left.ts';

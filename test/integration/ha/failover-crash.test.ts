@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
-import { clusterId } from '../../../src/core/ids.ts';
-import type { StorageNodeJson } from '../../../src/core/api/rest-types.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { numberOf, type SqlRow } from '../../../src/engines/sql.ts';
+import { clusterScope } from '../../../src/control/catalog/trust/credentials.ts';
+import { clusterId } from '../../../src/base/core/ids.ts';
+import type { StorageNodeJson } from '../../../src/base/core/api/rest-types.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { numberOf, type SqlRow } from '../../../src/base/engines/sql.ts';
 import { catalogAccount } from '../../support/catalog/catalog-account.ts';
 import { ProcessInstallation } from '../../support/installation-process.ts';
 import { scratchDirectory } from '../../support/scratch.ts';

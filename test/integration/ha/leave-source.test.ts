@@ -1,12 +1,12 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { startAgent } from '../../../src/agent/agent.ts';
-import { instanceId } from '../../../src/core/ids.ts';
-import { followSource, stopApplier } from '../../../src/engines/mysql/replication/channel.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { receivedGtids } from '../../../src/engines/mysql/replication/gtid.ts';
-import { makeWritable } from '../../../src/engines/mysql/replication/read-only.ts';
-import type { SqlSession } from '../../../src/engines/sql.ts';
-import { leaveSource } from '../../../src/ha/act/open-primary.ts';
+import { instanceId } from '../../../src/base/core/ids.ts';
+import { followSource, stopApplier } from '../../../src/base/engines/mysql/replication/channel.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { receivedGtids } from '../../../src/base/engines/mysql/replication/gtid.ts';
+import { makeWritable } from '../../../src/base/engines/mysql/replication/read-only.ts';
+import type { SqlSession } from '../../../src/base/engines/sql.ts';
+import { leaveSource } from '../../../src/control/ha/act/open-primary.ts';
+import { startAgent } from '../../../src/main/agent.ts';
 import { accountFor, agentOptions, mysqlSpec, testClient } from '../../support/agent-fixture.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 

@@ -1,13 +1,16 @@
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { JobJson, StorageNodeJson } from '../../../src/core/api/rest-types.ts';
-import { endBranchIfWritable, withBranchLock } from '../../../src/engines/mysql/replication/branch-lock.ts';
-import { readChannel } from '../../../src/engines/mysql/replication/channel.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { isSuperReadOnly } from '../../../src/engines/mysql/replication/read-only.ts';
-import { preparedBranches } from '../../../src/engines/mysql/replication/xa.ts';
-import { textOf, type SqlRow, type SqlSession } from '../../../src/engines/sql.ts';
+import type { JobJson, StorageNodeJson } from '../../../src/base/core/api/rest-types.ts';
+import {
+  endBranchIfWritable,
+  withBranchLock,
+} from '../../../src/base/engines/mysql/replication/branch-lock.ts';
+import { readChannel } from '../../../src/base/engines/mysql/replication/channel.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { isSuperReadOnly } from '../../../src/base/engines/mysql/replication/read-only.ts';
+import { preparedBranches } from '../../../src/base/engines/mysql/replication/xa.ts';
+import { textOf, type SqlRow, type SqlSession } from '../../../src/base/engines/sql.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { onMetadata } from '../../support/nothing-left.ts';
 import { scratchDirectory } from '../../support/scratch.ts';

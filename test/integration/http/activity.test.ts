@@ -1,9 +1,10 @@
 import { PassThrough } from 'node:stream';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { run } from '../../../src/cli/main.ts';
-import { ManagerClient } from '../../../src/client/index.ts';
-import type { ClusterJson } from '../../../src/core/api/rest-types.ts';
-import type { Role } from '../../../src/core/api/roles.ts';
+import { addActivityRoutes } from '../../../src/features/activity/http/routes.ts';
+import { run } from '../../../src/main/cli.ts';
+import { ManagerClient } from '../../../src/base/client/index.ts';
+import type { ClusterJson } from '../../../src/base/core/api/rest-types.ts';
+import type { Role } from '../../../src/base/core/api/roles.ts';
 import { startTestServer, topologyStub, type TestServer } from '../../support/api/http-server.ts';
 import { activityStub, privateValue } from '../../support/fakes/activity-stub.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
@@ -35,7 +36,7 @@ beforeAll(async () => {
   home = await scratchDirectory();
   server = await startTestServer({
     config: { access: { bind: '127.0.5.1', tokens: [{ name: 'ops', token: adminToken }] } },
-    activity,
+    routes: [(rest, options) => addActivityRoutes(rest, { ...options, activity })],
     topology: {
       ...topologyStub,
       clusters: async (_signal, only) => clusters.filter(({ cluster_id: id }) => only?.includes(id) ?? true),

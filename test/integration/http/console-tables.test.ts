@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import type { ClusterTablesJson, TableJson } from '../../../src/core/api/rest-types.ts';
+import type { ClusterTablesJson, TableJson } from '../../../src/base/core/api/rest-types.ts';
 import { TestBrowser } from '../../support/browser.ts';
 import { startTestServer, topologyStub } from '../../support/api/http-server.ts';
 import { noEvents } from '../../support/fakes/no-events.ts';

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import type { EventJson } from '../../../src/core/api/event-json.ts';
-import { replayTopology, type Topology } from '../../../src/core/api/replay-topology.ts';
+import type { EventJson } from '../../../src/base/core/api/event-json.ts';
+import { replayTopology, type Topology } from '../../../src/base/core/api/replay-topology.ts';
 import { TestBrowser } from '../../support/browser.ts';
 import { startTestServer } from '../../support/api/http-server.ts';
 import { noEvents } from '../../support/fakes/no-events.ts';

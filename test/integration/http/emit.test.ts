@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
 import { startTestServer, type TestServer } from '../../support/api/http-server.ts';
 import { bodyOf, rawExchange } from '../../support/api/raw-http.ts';
 

@@ -3,8 +3,8 @@ import { request, type IncomingMessage } from 'node:http';
 import { connect } from 'node:net';
 import { userInfo } from 'node:os';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { SocketOwners } from '../../../src/http/socket-owner.ts';
-import type { AccessConfig } from '../../../src/http/access.ts';
+import { SocketOwners } from '../../../src/control/http/socket-owner.ts';
+import type { AccessConfig } from '../../../src/control/http/access.ts';
 import { startTestServer, type TestServer } from '../../support/api/http-server.ts';
 import { asStranger, isRoot, stranger } from '../../support/api/stranger.ts';
 

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ManagerClient } from '../../../src/client/index.ts';
-import { machineKey } from '../../../src/trust/core/machine-keys.ts';
-import { signRequest } from '../../../src/trust/core/request-signature.ts';
-import type { JobJson } from '../../../src/core/api/rest-types.ts';
+import { ManagerClient } from '../../../src/base/client/index.ts';
+import { machineKey } from '../../../src/base/core/trust/machine-keys.ts';
+import { signRequest } from '../../../src/base/core/trust/request-signature.ts';
+import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
 import { agentSecret, startTestServer, type TestServer } from '../../support/api/http-server.ts';
 
 let server: TestServer;

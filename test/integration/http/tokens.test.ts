@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { ManagerClient } from '../../../src/client/index.ts';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import type { Role } from '../../../src/core/api/roles.ts';
-import { whenAborted } from '../../../src/core/timing.ts';
+import { ManagerClient } from '../../../src/base/client/index.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import type { Role } from '../../../src/base/core/api/roles.ts';
+import { whenAborted } from '../../../src/base/core/timing.ts';
 import { startTestServer } from '../../support/api/http-server.ts';
 import { noEvents } from '../../support/fakes/no-events.ts';
 

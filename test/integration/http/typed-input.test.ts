@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { identifier } from '../../../src/core/parameters/fields.ts';
-import { defineImmediateJob } from '../../../src/jobs/immediate.ts';
+import { identifier } from '../../../src/base/core/parameters/fields.ts';
+import { defineImmediateJob } from '../../../src/control/jobs/immediate.ts';
 import { startTestServer, topologyStub, type TestServer } from '../../support/api/http-server.ts';
 
 const id = identifier({ description: 'An id.', codes: { invalid: 70_005 } });

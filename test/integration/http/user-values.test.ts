@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ManagerClient } from '../../../src/client/manager.ts';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { hidden } from '../../../src/core/user-values.ts';
-import { jobErrorOf } from '../../../src/jobs/job-run.ts';
-import type { AnyMission } from '../../../src/jobs/mission.ts';
-import { jobPart } from '../../../src/missions/attachment-parts.ts';
+import { ManagerClient } from '../../../src/base/client/manager.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { hidden } from '../../../src/base/core/user-values.ts';
+import { jobErrorOf } from '../../../src/control/jobs/job-run.ts';
+import type { AnyMission } from '../../../src/control/jobs/mission.ts';
+import { jobPart } from '../../../src/control/missions/attachment-parts.ts';
 import {
   sampleMission,
   sampleQuery,

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ManagerClient } from '../../../src/client/index.ts';
-import type { JobEventJson, JobJson } from '../../../src/core/api/rest-types.ts';
+import { ManagerClient } from '../../../src/base/client/index.ts';
+import type { JobEventJson, JobJson } from '../../../src/base/core/api/rest-types.ts';
 import { startTestServer, type TestServer } from '../../support/api/http-server.ts';
 
 let server: TestServer;

@@ -1,10 +1,10 @@
 import Type from 'typebox';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { jobsUnderLock } from '../../../src/catalog/jobs.ts';
-import { textOf } from '../../../src/catalog/database/sql.ts';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { jobId } from '../../../src/core/ids.ts';
-import { parallel, serial } from '../../../src/jobs/plan.ts';
+import { jobsUnderLock } from '../../../src/control/catalog/jobs.ts';
+import { textOf } from '../../../src/control/catalog/database/sql.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { jobId } from '../../../src/base/core/ids.ts';
+import { parallel, serial } from '../../../src/control/jobs/plan.ts';
 import {
   eventsOf,
   failing,

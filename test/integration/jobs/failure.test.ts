@@ -1,8 +1,8 @@
 import { setTimeout } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { jobId } from '../../../src/core/ids.ts';
-import { parallel, pointOfNoReturn, serial } from '../../../src/jobs/plan.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { jobId } from '../../../src/base/core/ids.ts';
+import { parallel, pointOfNoReturn, serial } from '../../../src/control/jobs/plan.ts';
 import {
   eventsOf,
   failing,

@@ -1,11 +1,11 @@
 import { setTimeout } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { loadJobs } from '../../../src/catalog/jobs.ts';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import type { JobId } from '../../../src/core/ids.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { numberOf } from '../../../src/engines/sql.ts';
-import { pointOfNoReturn, serial } from '../../../src/jobs/plan.ts';
+import { loadJobs } from '../../../src/control/catalog/jobs.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import type { JobId } from '../../../src/base/core/ids.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { numberOf } from '../../../src/base/engines/sql.ts';
+import { pointOfNoReturn, serial } from '../../../src/control/jobs/plan.ts';
 import { Gate, scriptedSuite, step, type Script } from '../../support/fakes/scripted-jobs.ts';
 
 const suite = scriptedSuite({ termFor: 'test' });

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { unlessUnreachable } from '../../../src/leadership/etcd-client.ts';
-import { Membership } from '../../../src/leadership/membership.ts';
+import { unlessUnreachable } from '../../../src/control/leadership/etcd-client.ts';
+import { Membership } from '../../../src/control/leadership/membership.ts';
 import { GroupSeat } from '../../support/managers/manager-group.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 

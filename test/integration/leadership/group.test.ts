@@ -2,17 +2,17 @@ import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { Channel } from '../../../src/leadership/channel.ts';
+import { Channel } from '../../../src/control/leadership/channel.ts';
 import {
   certificateFiles,
   ensureCertificate,
   type CertificateFiles,
-} from '../../../src/trust/leadership/certificates.ts';
-import { channelOf } from '../../../src/leadership/group-state.ts';
-import { managersAuthority } from '../../../src/trust/leadership/managers-authority.ts';
-import { Membership } from '../../../src/leadership/membership.ts';
-import type { LeaderLease } from '../../../src/leadership/leader-lease.ts';
-import { sharedRecord } from '../../../src/leadership/shared-record.ts';
+} from '../../../src/control/leadership/certificates.ts';
+import { channelOf } from '../../../src/control/leadership/group-state.ts';
+import { managersAuthority } from '../../../src/control/leadership/managers-authority.ts';
+import { Membership } from '../../../src/control/leadership/membership.ts';
+import type { LeaderLease } from '../../../src/control/leadership/leader-lease.ts';
+import { sharedRecord } from '../../../src/control/leadership/shared-record.ts';
 import { GroupSeat } from '../../support/managers/manager-group.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 

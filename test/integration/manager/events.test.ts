@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { EventJson } from '../../../src/core/api/rest-types.ts';
+import type { EventJson } from '../../../src/base/core/api/rest-types.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 

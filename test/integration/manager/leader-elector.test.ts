@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { LeaderLock } from '../../../src/catalog/database/leader-lock.ts';
-import { MetadataDatabase } from '../../../src/catalog/database/database.ts';
-import { readHomeConfig, writeHomeConfig } from '../../../src/manager/home-config.ts';
-import { readMetadataCredentials } from '../../../src/trust/manager/secrets.ts';
+import { LeaderLock } from '../../../src/control/catalog/database/leader-lock.ts';
+import { MetadataDatabase } from '../../../src/control/catalog/database/database.ts';
+import { readHomeConfig, writeHomeConfig } from '../../../src/control/manager/home-config.ts';
+import { readMetadataCredentials } from '../../../src/control/manager/secrets.ts';
 import { machineParas, portRange, TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 

@@ -2,18 +2,18 @@ import { generateKeyPairSync } from 'node:crypto';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { Credential } from '../../../src/trust/catalog/credentials.ts';
-import { verifiedBy } from '../../../src/trust/catalog/known-servers.ts';
-import type { HostPort } from '../../../src/core/model.ts';
+import type { Credential } from '../../../src/control/catalog/trust/credentials.ts';
+import { verifiedBy } from '../../../src/control/catalog/trust/known-servers.ts';
+import type { HostPort } from '../../../src/base/core/model.ts';
 import {
   authorityCertificate,
   authorityKey,
   serverCertificate,
-} from '../../../src/trust/core/server-certificates.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import type { SqlRow, SqlSession, TlsOf } from '../../../src/engines/sql.ts';
-import { installationSecret } from '../../../src/trust/manager/secrets.ts';
+} from '../../../src/base/core/trust/server-certificates.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import type { SqlRow, SqlSession, TlsOf } from '../../../src/base/engines/sql.ts';
+import { installationSecret } from '../../../src/control/manager/secrets.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { onMetadata } from '../../support/nothing-left.ts';
 import { scratchDirectory } from '../../support/scratch.ts';

@@ -1,11 +1,11 @@
 import { pino } from 'pino';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { Alarms, type Problem } from '../../../src/catalog/history/alarms.ts';
-import { Catalog } from '../../../src/catalog/catalog.ts';
-import type { MetadataDatabase } from '../../../src/catalog/database/database.ts';
-import { textOrNull, type SqlRow } from '../../../src/catalog/database/sql.ts';
-import { sendWaiting } from '../../../src/manager/alarms/alarm-messages.ts';
-import { failedJobs } from '../../../src/queries/failed-jobs.ts';
+import { Alarms, type Problem } from '../../../src/control/catalog/history/alarms.ts';
+import { Catalog } from '../../../src/control/catalog/catalog.ts';
+import type { MetadataDatabase } from '../../../src/control/catalog/database/database.ts';
+import { textOrNull, type SqlRow } from '../../../src/control/catalog/database/sql.ts';
+import { sendWaiting } from '../../../src/control/manager/alarms/alarm-messages.ts';
+import { failedJobs } from '../../../src/control/queries/failed-jobs.ts';
 import { startMailServer } from '../../support/fakes/mail-server.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 import { isSigned, startWebhookReceiver } from '../../support/fakes/webhook-receiver.ts';

@@ -1,14 +1,14 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { copyInRanges, prepareSession } from '../../../src/moves/engines/mysql/copy-in-ranges.ts';
-import { withPatientLocks } from '../../../src/moves/engines/mysql/patient-locks.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { beginCopy } from '../../../src/moves/engines/mysql/copy-token.ts';
-import { withLargePackets } from '../../../src/engines/mysql/session/large-packets.ts';
-import { quoteTable } from '../../../src/engines/mysql/session/quote.ts';
-import { storePosition } from '../../../src/moves/engines/mysql/row-applier.ts';
-import { makeEmptyCopy } from '../../../src/engines/mysql/table-copies.ts';
-import { digestOf } from '../../../src/engines/mysql/table-digest.ts';
-import type { SqlSession } from '../../../src/engines/sql.ts';
+import { copyInRanges, prepareSession } from '../../../src/features/moves/engines/mysql/copy-in-ranges.ts';
+import { withPatientLocks } from '../../../src/base/engines/mysql/patient-locks.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { beginCopy } from '../../../src/features/moves/engines/mysql/copy-token.ts';
+import { withLargePackets } from '../../../src/base/engines/mysql/session/large-packets.ts';
+import { quoteTable } from '../../../src/base/engines/mysql/session/quote.ts';
+import { storePosition } from '../../../src/features/moves/engines/mysql/row-applier.ts';
+import { makeEmptyCopy } from '../../../src/base/engines/mysql/table-copies.ts';
+import { digestOf } from '../../../src/base/engines/mysql/table-digest.ts';
+import type { SqlSession } from '../../../src/base/engines/sql.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 
 let server: MetadataServer;

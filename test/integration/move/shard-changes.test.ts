@@ -1,16 +1,20 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { changedKeys, type FollowedTable } from '../../../src/moves/core/binary-log/changed-keys.ts';
-import { GtidSet } from '../../../src/core/gtid-set.ts';
-import { binaryLogs, purgeBefore } from '../../../src/engines/mysql/replication/binary-logs.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { executedGtids } from '../../../src/engines/mysql/replication/gtid.ts';
-import { withLargePackets } from '../../../src/engines/mysql/session/large-packets.ts';
-import { Follower } from '../../../src/moves/core/pipeline/follow.ts';
-import { readPosition, RowApplier, storePosition } from '../../../src/moves/engines/mysql/row-applier.ts';
-import { ShardChanges } from '../../../src/moves/engines/mysql/shard-changes.ts';
-import { digestOf } from '../../../src/engines/mysql/table-digest.ts';
-import { textOf, type SqlAddress, type SqlSession } from '../../../src/engines/sql.ts';
+import { changedKeys, type FollowedTable } from '../../../src/base/changes/rows/changed-keys.ts';
+import { GtidSet } from '../../../src/base/core/gtid-set.ts';
+import { binaryLogs, purgeBefore } from '../../../src/base/engines/mysql/replication/binary-logs.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { executedGtids } from '../../../src/base/engines/mysql/replication/gtid.ts';
+import { withLargePackets } from '../../../src/base/engines/mysql/session/large-packets.ts';
+import { Follower } from '../../../src/base/changes/pipeline/follow.ts';
+import {
+  readPosition,
+  RowApplier,
+  storePosition,
+} from '../../../src/features/moves/engines/mysql/row-applier.ts';
+import { ShardChanges } from '../../../src/base/changes/shard-changes.ts';
+import { digestOf } from '../../../src/base/engines/mysql/table-digest.ts';
+import { textOf, type SqlAddress, type SqlSession } from '../../../src/base/engines/sql.ts';
 import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 

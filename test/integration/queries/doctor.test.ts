@@ -1,11 +1,11 @@
 import { mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
-import { clusterId } from '../../../src/core/ids.ts';
-import type { ClusterJson } from '../../../src/core/api/rest-types.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
+import { clusterScope } from '../../../src/control/catalog/trust/credentials.ts';
+import { clusterId } from '../../../src/base/core/ids.ts';
+import type { ClusterJson } from '../../../src/base/core/api/rest-types.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
 import { askDoctor, expectHealthy } from '../../support/healthy.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { onMetadata } from '../../support/nothing-left.ts';

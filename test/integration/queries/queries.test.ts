@@ -1,15 +1,15 @@
 import { pino } from 'pino';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { instanceId } from '../../../src/core/ids.ts';
-import type { Json } from '../../../src/core/json.ts';
-import { binaryLogs } from '../../../src/engines/mysql/replication/binary-logs.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { BinaryLogRoom } from '../../../src/ha/watch/binary-log-room.ts';
-import { answerImmediately } from '../../../src/http/immediate.ts';
-import { queries } from '../../../src/queries/all.ts';
-import { countJobs } from '../../../src/queries/count-jobs.ts';
-import { ArchiveStates } from '../../../src/backups/ha/watch/archive-states.ts';
-import { LiveTopology } from '../../../src/queries/topology.ts';
+import { instanceId } from '../../../src/base/core/ids.ts';
+import type { Json } from '../../../src/base/core/json.ts';
+import { binaryLogs } from '../../../src/base/engines/mysql/replication/binary-logs.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { BinaryLogRoom } from '../../../src/control/ha/watch/binary-log-room.ts';
+import { answerImmediately } from '../../../src/control/http/immediate.ts';
+import { queries } from '../../../src/control/queries/all.ts';
+import { countJobs } from '../../../src/control/queries/count-jobs.ts';
+import { ArchiveStates } from '../../../src/control/queries/archive-states.ts';
+import { LiveTopology } from '../../../src/control/queries/topology.ts';
 import { FreezingProxy } from '../../support/fakes/freezing-proxy.ts';
 import { management, startSmallCluster, type SmallCluster } from '../../support/clusters/small-cluster.ts';
 

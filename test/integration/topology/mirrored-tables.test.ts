@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { ComputeNode } from '../../../src/core/model.ts';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import type { SqlSession } from '../../../src/engines/sql.ts';
+import type { ComputeNode } from '../../../src/base/core/model.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import type { SqlSession } from '../../../src/base/engines/sql.ts';
 import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';

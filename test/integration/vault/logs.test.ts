@@ -2,32 +2,33 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { startAgent, type Agent } from '../../../src/agent/agent.ts';
-import type { AgentClient } from '../../../src/client/agent.ts';
-import { GtidSet } from '../../../src/core/gtid-set.ts';
-import { instanceId, type InstanceId } from '../../../src/core/ids.ts';
-import { sharedAbort } from '../../../src/core/shared-abort.ts';
-import { chownTree } from '../../../src/system/file-tree.ts';
-import { engineUser } from '../../../src/engines/installation/installation.ts';
+import type { Agent } from '../../../src/agent/agent.ts';
+import type { AgentClient } from '../../../src/base/client/agent.ts';
+import { GtidSet } from '../../../src/base/core/gtid-set.ts';
+import { instanceId, type InstanceId } from '../../../src/base/core/ids.ts';
+import { sharedAbort } from '../../../src/base/core/shared-abort.ts';
+import { chownTree } from '../../../src/base/system/file-tree.ts';
+import { engineUser } from '../../../src/base/engines/installation/installation.ts';
 import {
   followQuietly,
   readChannel,
   removeChannel,
   replicationChannel,
-} from '../../../src/engines/mysql/replication/channel.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { executedGtids, waitForGtids } from '../../../src/engines/mysql/replication/gtid.ts';
-import { mysqlLayout } from '../../../src/engines/mysql/layout.ts';
-import { logsOnDisk, relayLogsOnDisk } from '../../../src/engines/mysql/replication/logs-on-disk.ts';
-import { replayLogs } from '../../../src/backups/engines/mysql/replay-logs.ts';
-import { preparedBranches } from '../../../src/engines/mysql/replication/xa.ts';
-import { numberOf, type SqlSession } from '../../../src/engines/sql.ts';
-import { fetchLogs } from '../../../src/backups/vault/logs/fetch-logs.ts';
-import { LogArchiver } from '../../../src/backups/vault/logs/log-archiver.ts';
-import { LogStore, type LogPlace } from '../../../src/backups/vault/logs/log-store.ts';
-import { RelayArchiver } from '../../../src/backups/vault/logs/relay-archiver.ts';
-import { planReplay, portionsOf } from '../../../src/backups/vault/logs/replay-plan.ts';
-import { openVault } from '../../../src/backups/vault/open-vault.ts';
+} from '../../../src/base/engines/mysql/replication/channel.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { executedGtids, waitForGtids } from '../../../src/base/engines/mysql/replication/gtid.ts';
+import { mysqlLayout } from '../../../src/base/engines/mysql/layout.ts';
+import { logsOnDisk, relayLogsOnDisk } from '../../../src/base/engines/mysql/replication/logs-on-disk.ts';
+import { replayLogs } from '../../../src/base/engines/mysql/copies/replay-logs.ts';
+import { preparedBranches } from '../../../src/base/engines/mysql/replication/xa.ts';
+import { numberOf, type SqlSession } from '../../../src/base/engines/sql.ts';
+import { fetchLogs } from '../../../src/features/backups/vault/logs/fetch-logs.ts';
+import { LogArchiver } from '../../../src/features/backups/vault/logs/log-archiver.ts';
+import { LogStore, type LogPlace } from '../../../src/features/backups/vault/logs/log-store.ts';
+import { RelayArchiver } from '../../../src/features/backups/vault/logs/relay-archiver.ts';
+import { planReplay, portionsOf } from '../../../src/features/backups/vault/logs/replay-plan.ts';
+import { openVault } from '../../../src/features/backups/vault/open-vault.ts';
+import { startAgent } from '../../../src/main/agent.ts';
 import { accountFor, agentOptions, eventually, mysqlSpec, testClient } from '../../support/agent-fixture.ts';
 import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
 

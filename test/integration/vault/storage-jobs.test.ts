@@ -1,12 +1,12 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { serverAccess } from '../../../src/cli/server-access.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { serverAccess } from '../../../src/control/cli/server-access.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
 import { startS3, type VaultServer } from '../../support/vaults/servers.ts';
-import type { S3Address } from '../../../src/backups/vault/s3/address.ts';
+import type { S3Address } from '../../../src/base/vault/s3/address.ts';
 
 /** Both machines store backups; the second one has no agent at first. */
 const first = '127.0.52.11';

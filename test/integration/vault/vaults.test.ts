@@ -5,11 +5,11 @@ import { createServer as createHttpServer, type RequestListener } from 'node:htt
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { sharedAbort } from '../../../src/core/shared-abort.ts';
-import { vaultAddress, type VaultAddress } from '../../../src/backups/vault/address.ts';
-import { openVault } from '../../../src/backups/vault/open-vault.ts';
-import { probeVault } from '../../../src/backups/vault/probe.ts';
-import type { Vault } from '../../../src/backups/vault/vault.ts';
+import { sharedAbort } from '../../../src/base/core/shared-abort.ts';
+import { vaultAddress, type VaultAddress } from '../../../src/base/vault/address.ts';
+import { openVault } from '../../../src/features/backups/vault/open-vault.ts';
+import { probeVault } from '../../../src/features/backups/vault/probe.ts';
+import type { Vault } from '../../../src/base/vault/vault.ts';
 import { ownDirectory } from '../../support/scratch.ts';
 import { startLimitedSftp } from '../../support/vaults/limited-sftp.ts';
 import { startHdfs, startS3, startSftp, type VaultServer } from '../../support/vaults/servers.ts';

@@ -1,6 +1,7 @@
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { ManagerClient } from '../../../src/client/index.ts';
+import { ManagerClient } from '../../../src/base/client/index.ts';
+import { addActivityRoutes } from '../../../src/features/activity/http/routes.ts';
 import { startTestServer, topologyStub, type TestServer } from '../../support/api/http-server.ts';
 import { TestBrowser } from '../../support/browser.ts';
 import { activityStub, privateValue } from '../../support/fakes/activity-stub.ts';
@@ -30,7 +31,7 @@ beforeAll(async () => {
     config: { access: { bind: '127.0.5.1', tokens: [{ name: 'ops', token }] } },
     events: { ...noEvents, topology: () => Promise.resolve({ machines: [], clusters: [cluster] }) },
     topology: topologyStub,
-    activity,
+    routes: [(rest, options) => addActivityRoutes(rest, { ...options, activity })],
   });
   browser = await TestBrowser.start(server.url);
 });

@@ -1,11 +1,11 @@
 import { Client } from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { serverAccess } from '../../../src/cli/server-access.ts';
-import { parseSessionId, sessionId } from '../../../src/core/activity/session-id.ts';
-import { statementOrders } from '../../../src/core/activity/statement-query.ts';
-import type { ClusterJson, ClusterSessionJson } from '../../../src/core/api/rest-types.ts';
-import { colonAddress } from '../../../src/core/model.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
+import { serverAccess } from '../../../src/control/cli/server-access.ts';
+import { parseSessionId, sessionId } from '../../../src/base/core/api/session-id.ts';
+import { statementOrders } from '../../../src/base/core/api/statement-query.ts';
+import type { ClusterJson, ClusterSessionJson } from '../../../src/base/core/api/rest-types.ts';
+import { colonAddress } from '../../../src/base/core/model.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
 import { Metrics } from '../../support/api/metrics.ts';
 import { TestBrowser } from '../../support/browser.ts';
 import { kluster, succeeds } from '../../support/command-line.ts';

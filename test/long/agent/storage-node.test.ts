@@ -2,17 +2,18 @@ import { readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { startAgent, type Agent } from '../../../src/agent/agent.ts';
-import type { AgentClient } from '../../../src/client/agent.ts';
-import type { InstanceView } from '../../../src/core/agent-protocol.ts';
-import { GtidSet } from '../../../src/core/gtid-set.ts';
-import { instanceId } from '../../../src/core/ids.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { engineUser } from '../../../src/engines/installation/installation.ts';
-import { bootstrapGroup } from '../../../src/engines/mysql/replication/group.ts';
-import { mysqlLayout } from '../../../src/engines/mysql/layout.ts';
-import { profileOptions } from '../../../src/engines/mysql/profile.ts';
-import { tableFiles } from '../../../src/moves/engines/mysql/table-files.ts';
+import type { Agent } from '../../../src/agent/agent.ts';
+import type { AgentClient } from '../../../src/base/client/agent.ts';
+import type { InstanceView } from '../../../src/base/core/agent-protocol.ts';
+import { GtidSet } from '../../../src/base/core/gtid-set.ts';
+import { instanceId } from '../../../src/base/core/ids.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { engineUser } from '../../../src/base/engines/installation/installation.ts';
+import { bootstrapGroup } from '../../../src/base/engines/mysql/replication/group.ts';
+import { mysqlLayout } from '../../../src/base/engines/mysql/layout.ts';
+import { profileOptions } from '../../../src/base/engines/mysql/profile.ts';
+import { tableFiles } from '../../../src/base/engines/mysql/table-files.ts';
+import { startAgent } from '../../../src/main/agent.ts';
 import {
   accountFor,
   agentOptions,

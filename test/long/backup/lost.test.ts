@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { textOf } from '../../../src/engines/sql.ts';
+import { textOf } from '../../../src/base/engines/sql.ts';
 import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts';
 import { expectHealthy } from '../../support/healthy.ts';
 import { Metrics } from '../../support/api/metrics.ts';

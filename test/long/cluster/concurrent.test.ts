@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { JobJson } from '../../../src/core/api/rest-types.ts';
+import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
 import { TestInstallation, type TestMachine } from '../../support/installation.ts';
 import { expectNothingLeft } from '../../support/nothing-left.ts';
 import { scratchDirectory } from '../../support/scratch.ts';

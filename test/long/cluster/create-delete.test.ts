@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { readShardIdentity } from '../../../src/engines/postgres/shards.ts';
-import { isJsonObject } from '../../../src/core/json.ts';
-import type { JobJson } from '../../../src/core/api/rest-types.ts';
-import { numberOf, textOf, type SqlSession } from '../../../src/engines/sql.ts';
+import { readShardIdentity } from '../../../src/base/engines/postgres/shards.ts';
+import { isJsonObject } from '../../../src/base/core/json.ts';
+import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
+import { numberOf, textOf, type SqlSession } from '../../../src/base/engines/sql.ts';
 import { CatalogProbe, type ProbedCluster } from '../../support/catalog/catalog-probe.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { expectNothingLeft } from '../../support/nothing-left.ts';

@@ -1,6 +1,6 @@
 import type { Client } from 'pg';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import {
   misplacedTables,

@@ -1,6 +1,6 @@
 import { DatabaseError, type Client } from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { JsonObject } from '../../../src/core/json.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
 import { CatalogProbe } from '../../support/catalog/catalog-probe.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { columnTypes, commonObjects } from '../../support/lifetime/column-types.ts';

@@ -1,5 +1,5 @@
 import { afterEach, beforeAll, expect, test, vi } from 'vitest';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
 import { besideEarlierNode } from '../../support/earlier-node.ts';
 import { rowsAt, startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
 import { startServerPair, type ServerPair } from '../../support/server-pair.ts';

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { Client } from 'pg';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { definitionsLock } from '../../../src/catalog/logs/definitions-lock.ts';
+import { definitionsLock } from '../../../src/control/catalog/logs/definitions-lock.ts';
 import { metadataProxy, moveMetadata, outcomeOf, valueOf } from '../../support/clusters/cluster-messages.ts';
 import { whileFrozen } from '../../support/clusters/frozen-postgres.ts';
 import {

@@ -1,6 +1,6 @@
 import type { Client } from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
 import { startComputeNode } from '../../support/compute-node.ts';
 import { startPostgresServer, type PostgresServer } from '../../support/postgres-server.ts';
 

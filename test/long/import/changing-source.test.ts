@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import type { SqlAddress } from '../../../src/engines/sql.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { definitionsOf, ImportGround, rowsAt } from '../../support/import/import-ground.ts';
 import { migratedSchema, migratedTables, migrateSource } from '../../support/import/source-migration.ts';
 import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { unpackedNewerPostgres } from '../../../scripts/setup/newer-postgres.ts';
-import { withValues } from '../../../src/core/user-values.ts';
-import type { Finding } from '../../../src/imports/core/findings.ts';
+import { withValues } from '../../../src/base/core/user-values.ts';
+import type { Finding } from '../../../src/features/imports/core/findings.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import {
   DefinitionImport,

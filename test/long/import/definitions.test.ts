@@ -6,7 +6,7 @@ import {
   createTargetDatabase,
   defineTarget,
   undefineTarget,
-} from '../../../src/imports/engines/postgres/define/define-target.ts';
+} from '../../../src/features/imports/engines/postgres/define/define-target.ts';
 import { Random } from '../../chaos/support/random.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import {

@@ -1,12 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { until } from '../../../src/core/timing.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { textOf } from '../../../src/engines/sql.ts';
-import { readTables } from '../../../src/imports/engines/postgres/definitions/read-tables.ts';
-import { publish, removeFromSource } from '../../../src/imports/engines/postgres/rows/publication.ts';
-import { readSourceTables } from '../../../src/imports/engines/postgres/rows/source-tables.ts';
+import { until } from '../../../src/base/core/timing.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { textOf } from '../../../src/base/engines/sql.ts';
+import { readTables } from '../../../src/features/imports/engines/postgres/definitions/read-tables.ts';
+import {
+  publish,
+  removeFromSource,
+} from '../../../src/features/imports/engines/postgres/rows/publication.ts';
+import { readSourceTables } from '../../../src/features/imports/engines/postgres/rows/source-tables.ts';
 import { startComputeEngines, type ComputeEngines } from '../../support/compute-engines.ts';
 import { FreezingProxy } from '../../support/fakes/freezing-proxy.ts';
 import { ImportedRows } from '../../support/import/imported-rows.ts';

@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { findPostgres } from '../../../src/engines/installation/installation.ts';
+import { findPostgres } from '../../../src/base/engines/installation/installation.ts';
 import {
   changedDefinitions,
   readFingerprint,
-} from '../../../src/imports/engines/postgres/definitions/fingerprint.ts';
-import { withSource } from '../../../src/imports/engines/postgres/source-connection.ts';
+} from '../../../src/features/imports/engines/postgres/definitions/fingerprint.ts';
+import { withSource } from '../../../src/features/imports/engines/postgres/source-connection.ts';
 import { otherSourceVersions, run } from '../../support/import/definition-ground.ts';
 import { startSourceServer } from '../../support/import/source-server.ts';
 import { variedRoles, variedSchema } from '../../support/import/varied-schema.ts';

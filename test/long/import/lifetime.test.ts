@@ -1,7 +1,7 @@
 import type { ClientConfig } from 'pg';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
-import type { JsonObject } from '../../../src/core/json.ts';
-import type { SqlAddress } from '../../../src/engines/sql.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { Random } from '../../chaos/support/random.ts';
 import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts';
 import { expectHealthy } from '../../support/healthy.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { withSource } from '../../../src/imports/engines/postgres/source-connection.ts';
+import { withSource } from '../../../src/features/imports/engines/postgres/source-connection.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { run } from '../../support/import/definition-ground.ts';
 import { isOutdated, RevisedImport } from '../../support/import/revised-import.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { errorText, userValuesOf } from '../../../src/core/errors/kluster-error.ts';
-import { withValues } from '../../../src/core/user-values.ts';
+import { errorText, userValuesOf } from '../../../src/base/core/errors/kluster-error.ts';
+import { withValues } from '../../../src/base/core/user-values.ts';
 import { startComputeEngines, type ComputeEngines } from '../../support/compute-engines.ts';
 import { ImportedRows } from '../../support/import/imported-rows.ts';
 import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';

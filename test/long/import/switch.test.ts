@@ -1,22 +1,25 @@
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import type { SqlAddress } from '../../../src/engines/sql.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import {
   closeCluster,
   openCluster,
   passClusterGate,
-} from '../../../src/imports/engines/postgres/gate/cluster-gate.ts';
-import { passSourceGate, sealSourceGate } from '../../../src/imports/engines/postgres/gate/source-gate.ts';
-import { removeSourceGate } from '../../../src/imports/engines/postgres/gate/source-triggers.ts';
+} from '../../../src/features/imports/engines/postgres/gate/cluster-gate.ts';
+import {
+  passSourceGate,
+  sealSourceGate,
+} from '../../../src/features/imports/engines/postgres/gate/source-gate.ts';
+import { removeSourceGate } from '../../../src/features/imports/engines/postgres/gate/source-triggers.ts';
 import {
   cutOver,
   returnToSource,
   settleSwitch,
   type Sides,
-} from '../../../src/imports/engines/postgres/gate/switch.ts';
-import { readTables } from '../../../src/imports/engines/postgres/definitions/read-tables.ts';
-import { withSource } from '../../../src/imports/engines/postgres/source-connection.ts';
+} from '../../../src/features/imports/engines/postgres/gate/switch.ts';
+import { readTables } from '../../../src/features/imports/engines/postgres/definitions/read-tables.ts';
+import { withSource } from '../../../src/features/imports/engines/postgres/source-connection.ts';
 import { valueOf } from '../../support/clusters/cluster-messages.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';

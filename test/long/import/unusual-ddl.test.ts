@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { textOf, type SqlAddress } from '../../../src/engines/sql.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { textOf, type SqlAddress } from '../../../src/base/engines/sql.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { run } from '../../support/import/definition-ground.ts';
 import { isOutdated, RevisedImport } from '../../support/import/revised-import.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { numberOf, type SqlSession } from '../../../src/engines/sql.ts';
+import { numberOf, type SqlSession } from '../../../src/base/engines/sql.ts';
 import { expectHealthy, isIdle } from '../../support/healthy.ts';
 import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';
 import { WayBackPair, type RunningWayBack } from '../../support/import/way-back-pair.ts';

@@ -1,12 +1,12 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { findPostgres } from '../../../src/engines/installation/installation.ts';
-import type { SqlSession } from '../../../src/engines/sql.ts';
-import { withSource } from '../../../src/imports/engines/postgres/source-connection.ts';
+import { findPostgres } from '../../../src/base/engines/installation/installation.ts';
+import type { SqlSession } from '../../../src/base/engines/sql.ts';
+import { withSource } from '../../../src/features/imports/engines/postgres/source-connection.ts';
 import {
   createState,
   openState,
   schemaOf,
-} from '../../../src/imports/engines/postgres/way-back/state-tables.ts';
+} from '../../../src/features/imports/engines/postgres/way-back/state-tables.ts';
 import { otherSourceVersions } from '../../support/import/definition-ground.ts';
 import { startSourceServer } from '../../support/import/source-server.ts';
 import { scratchDirectory } from '../../support/scratch.ts';

@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { numberOf, textOf } from '../../../src/engines/sql.ts';
-import { removeWayBack } from '../../../src/imports/engines/postgres/way-back/prepare.ts';
-import { schemaOf } from '../../../src/imports/engines/postgres/way-back/state-tables.ts';
-import { endWayBack, lockForEnd } from '../../../src/imports/engines/postgres/way-back/state.ts';
+import { numberOf, textOf } from '../../../src/base/engines/sql.ts';
+import { removeWayBack } from '../../../src/features/imports/engines/postgres/way-back/prepare.ts';
+import { schemaOf } from '../../../src/features/imports/engines/postgres/way-back/state-tables.ts';
+import { endWayBack, lockForEnd } from '../../../src/features/imports/engines/postgres/way-back/state.ts';
 import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';
 import { WayBackPair } from '../../support/import/way-back-pair.ts';
 import { TestInstallation } from '../../support/installation.ts';

@@ -1,7 +1,7 @@
 import type { Client } from 'pg';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { textOf } from '../../../src/engines/sql.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { textOf } from '../../../src/base/engines/sql.ts';
 import { outcomeOf, patiently, valueOf } from '../../support/clusters/cluster-messages.ts';
 import { whileFrozen } from '../../support/clusters/frozen-postgres.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';

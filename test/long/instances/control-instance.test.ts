@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { numberOf } from '../../../src/engines/sql.ts';
-import type { HostPort } from '../../../src/core/model.ts';
+import { numberOf } from '../../../src/base/engines/sql.ts';
+import type { HostPort } from '../../../src/base/core/model.ts';
 import { CatalogProbe, eventually, type ProbedShard } from '../../support/catalog/catalog-probe.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';

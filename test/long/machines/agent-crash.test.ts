@@ -2,10 +2,14 @@ import { mkdir, readFile, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { AgentOptions } from '../../../src/agent/agent.ts';
-import { instanceId } from '../../../src/core/ids.ts';
-import { findByArgument, sendSignal, type ProcessIdentity } from '../../../src/system/process-identity.ts';
-import { engineUser } from '../../../src/engines/installation/installation.ts';
-import { postgresEngine } from '../../../src/engines/postgres/engine.ts';
+import { instanceId } from '../../../src/base/core/ids.ts';
+import {
+  findByArgument,
+  sendSignal,
+  type ProcessIdentity,
+} from '../../../src/base/system/process-identity.ts';
+import { engineUser } from '../../../src/base/engines/installation/installation.ts';
+import { postgresEngine } from '../../../src/base/engines/postgres/engine.ts';
 import {
   agentOptions,
   eventually,

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { serverAccess } from '../../../src/cli/server-access.ts';
-import type { StatusJson } from '../../../src/core/api/rest-types.ts';
-import { readChannel } from '../../../src/engines/mysql/replication/channel.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { serverAccess } from '../../../src/control/cli/server-access.ts';
+import type { StatusJson } from '../../../src/base/core/api/rest-types.ts';
+import { readChannel } from '../../../src/base/engines/mysql/replication/channel.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
 import { answered } from '../../chaos/support/answered.ts';
 import { heardOn, isFree, patiently, valueOf } from '../../support/clusters/cluster-messages.ts';
 import { expectHealthy, isIdle } from '../../support/healthy.ts';

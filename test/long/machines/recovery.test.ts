@@ -1,16 +1,16 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { shutDownInstances } from '../../../src/agent/instances/shut-down.ts';
-import type { HostPort, StorageNode } from '../../../src/core/model.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { readShardIdentity, readStorageRoute } from '../../../src/engines/postgres/shards.ts';
-import { textOf } from '../../../src/engines/sql.ts';
+import type { HostPort, StorageNode } from '../../../src/base/core/model.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { readShardIdentity, readStorageRoute } from '../../../src/base/engines/postgres/shards.ts';
+import { textOf } from '../../../src/base/engines/sql.ts';
 import {
   CatalogProbe,
   eventually,
   type ProbedCluster,
   type ProbedShard,
 } from '../../support/catalog/catalog-probe.ts';
-import { readKeys } from '../../../src/trust/agent/read-keys.ts';
+import { readKeys } from '../../../src/agent/trust/read-keys.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 

@@ -1,7 +1,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { figures } from '../../../src/core/figures.ts';
-import type { HostPort } from '../../../src/core/model.ts';
+import { figures } from '../../../src/base/core/figures.ts';
+import type { HostPort } from '../../../src/base/core/model.ts';
 import { CatalogProbe, type ProbedShard } from '../../support/catalog/catalog-probe.ts';
 import { eventually } from '../../support/agent-fixture.ts';
 import { Metrics } from '../../support/api/metrics.ts';

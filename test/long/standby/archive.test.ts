@@ -1,12 +1,12 @@
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { parsePieceName } from '../../../src/backups/vault/logs/log-piece.ts';
-import { GtidSet } from '../../../src/core/gtid-set.ts';
-import type { StorageNode } from '../../../src/core/model.ts';
-import { binaryLogs, purgeBefore } from '../../../src/engines/mysql/replication/binary-logs.ts';
-import { executedGtids } from '../../../src/engines/mysql/replication/gtid.ts';
-import type { SqlSession } from '../../../src/engines/sql.ts';
+import { parsePieceName } from '../../../src/features/backups/vault/logs/log-piece.ts';
+import { GtidSet } from '../../../src/base/core/gtid-set.ts';
+import type { StorageNode } from '../../../src/base/core/model.ts';
+import { binaryLogs, purgeBefore } from '../../../src/base/engines/mysql/replication/binary-logs.ts';
+import { executedGtids } from '../../../src/base/engines/mysql/replication/gtid.ts';
+import type { SqlSession } from '../../../src/base/engines/sql.ts';
 import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { ownDirectory } from '../../support/scratch.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';

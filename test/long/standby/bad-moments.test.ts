@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { JsonObject } from '../../../src/core/json.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
 import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { expectHealthy, isIdle } from '../../support/healthy.ts';
 import { cancel } from '../../support/lifetime/jobs.ts';

@@ -1,7 +1,7 @@
 import type { Client } from 'pg';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
-import type { Closure } from '../../../src/core/model.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import type { Closure } from '../../../src/base/core/model.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { rowsAt } from '../../support/second-compute-node.ts';
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { underscoreAddress, type Closure, type StorageNode } from '../../../src/core/model.ts';
+import { underscoreAddress, type Closure, type StorageNode } from '../../../src/base/core/model.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 
 /** The health checks keep the shards of a closed cluster closed, whichever node is the primary. */

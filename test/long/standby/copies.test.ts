@@ -1,13 +1,13 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { StorageNode } from '../../../src/core/model.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
+import type { StorageNode } from '../../../src/base/core/model.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
 import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 import { timeAfterCommits } from '../../support/time-after-commits.ts';
-import { parseTime } from '../../../src/core/parameters/time.ts';
+import { parseTime } from '../../../src/base/core/parameters/time.ts';
 
 const timeout = 400_000;
 const sums = `SELECT (SELECT sum(v)::text FROM a) AS a, (SELECT sum(v)::text FROM b) AS b,

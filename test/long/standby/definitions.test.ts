@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
-import { readPastMoves } from '../../../src/backups/missions/restore/past-shards.ts';
+import { readPastMoves } from '../../../src/features/backups/missions/restore/past-shards.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 
 /** The definitions of a whole pair. The cases build on each other. */

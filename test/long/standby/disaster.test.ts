@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { numberOf } from '../../../src/engines/sql.ts';
+import { numberOf } from '../../../src/base/engines/sql.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 import { TwoSites } from '../../support/sites/two-sites.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';

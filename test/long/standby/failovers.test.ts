@@ -4,7 +4,7 @@ import {
   closedTables,
   closeForWriting,
   openForWriting,
-} from '../../../src/moves/engines/mysql/write-fence.ts';
+} from '../../../src/base/engines/mysql/write-fence.ts';
 import type { ProbedShard } from '../../support/catalog/catalog-probe.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 import { bankTables, expectTransfers, Transfers, wholeTransfers } from '../../support/standby/transfers.ts';

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { binaryLogs, purgeBefore } from '../../../src/engines/mysql/replication/binary-logs.ts';
-import { preparedBranches } from '../../../src/engines/mysql/replication/xa.ts';
-import { withMysql, withMysqlEach } from '../../../src/engines/mysql/session/connection.ts';
-import { numberOf, type SqlAddress } from '../../../src/engines/sql.ts';
+import { binaryLogs, purgeBefore } from '../../../src/base/engines/mysql/replication/binary-logs.ts';
+import { preparedBranches } from '../../../src/base/engines/mysql/replication/xa.ts';
+import { withMysql, withMysqlEach } from '../../../src/base/engines/mysql/session/connection.ts';
+import { numberOf, type SqlAddress } from '../../../src/base/engines/sql.ts';
 import { BarePair, follow, nowUs, run, type RunningFollower } from '../../support/standby/bare-pair.ts';
 
 let pair: BarePair;

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import Type from 'typebox';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { HomeConfig } from '../../../src/manager/home-config.ts';
-import { remotePeer } from '../../../src/standby/client/remote-peer.ts';
-import { newChannelKey } from '../../../src/standby/core/channel-key.ts';
-import { definePeerCall } from '../../../src/standby/core/peer.ts';
-import { catalogKey } from '../../../src/trust/manager/secrets.ts';
+import type { HomeConfig } from '../../../src/control/manager/home-config.ts';
+import { remotePeer } from '../../../src/features/standby/client/remote-peer.ts';
+import { newChannelKey } from '../../../src/base/core/pairs/channel-key.ts';
+import { definePeerCall } from '../../../src/base/core/pairs/peer.ts';
+import { catalogKey } from '../../../src/control/manager/secrets.ts';
 import { ManagerOfSeveral } from '../../support/managers/several-managers.ts';
 import { ownDirectory } from '../../support/scratch.ts';
 

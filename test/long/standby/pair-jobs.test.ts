@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { JsonObject } from '../../../src/core/json.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 
 /** One pair within one installation, from its creation to its end. The cases build on each other. */

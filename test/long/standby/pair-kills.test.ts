@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { JsonObject } from '../../../src/core/json.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 
 /** The manager dies at the fault points of the jobs of a pair: at every n-th with KLUSTER_TEST_PAIR_POINTS=n. */

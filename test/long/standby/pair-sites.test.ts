@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import Type from 'typebox';
-import { remotePeer } from '../../../src/standby/client/remote-peer.ts';
-import { parseInvitation } from '../../../src/standby/core/invitation.ts';
-import { definePeerCall, peerCallPath } from '../../../src/standby/core/peer.ts';
+import { remotePeer } from '../../../src/features/standby/client/remote-peer.ts';
+import { parseInvitation } from '../../../src/features/standby/core/invitation.ts';
+import { definePeerCall, peerCallPath } from '../../../src/base/core/pairs/peer.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 import { TwoSites } from '../../support/sites/two-sites.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';

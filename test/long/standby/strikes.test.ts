@@ -1,6 +1,6 @@
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
-import type { JsonObject } from '../../../src/core/json.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
 import { Random } from '../../chaos/support/random.ts';
 import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { runJob } from '../../support/lifetime/jobs.ts';

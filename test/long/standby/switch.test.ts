@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { numberOf } from '../../../src/engines/sql.ts';
+import { numberOf } from '../../../src/base/engines/sql.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 import { bankTables, expectTransfers, Transfers, wholeTransfers } from '../../support/standby/transfers.ts';

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ComputeNode, StorageNode } from '../../../src/core/model.ts';
-import type { JobJson } from '../../../src/core/api/rest-types.ts';
-import { readShardIdentity, readStorageRoutes } from '../../../src/engines/postgres/shards.ts';
-import { textOf } from '../../../src/engines/sql.ts';
+import type { ComputeNode, StorageNode } from '../../../src/base/core/model.ts';
+import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
+import { readShardIdentity, readStorageRoutes } from '../../../src/base/engines/postgres/shards.ts';
+import { textOf } from '../../../src/base/engines/sql.ts';
 import { CatalogProbe, eventually, type ProbedCluster } from '../../support/catalog/catalog-probe.ts';
 import { expectHealthy } from '../../support/healthy.ts';
 import { TestInstallation } from '../../support/installation.ts';

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { AgentClient } from '../../../src/client/agent.ts';
-import type { StorageNode } from '../../../src/core/model.ts';
-import { findMysql, type MysqlInstallation } from '../../../src/engines/installation/installation.ts';
-import { textOf } from '../../../src/engines/sql.ts';
-import { installationSecret } from '../../../src/trust/manager/secrets.ts';
+import { AgentClient } from '../../../src/base/client/agent.ts';
+import type { StorageNode } from '../../../src/base/core/model.ts';
+import { findMysql, type MysqlInstallation } from '../../../src/base/engines/installation/installation.ts';
+import { textOf } from '../../../src/base/engines/sql.ts';
+import { installationSecret } from '../../../src/control/manager/secrets.ts';
 import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts';
 import { askDoctor, expectHealthy } from '../../support/healthy.ts';
 import { TestInstallation, type TestMachine } from '../../support/installation.ts';

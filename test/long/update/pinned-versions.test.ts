@@ -1,14 +1,15 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { startAgent, type Agent, type AgentOptions } from '../../../src/agent/agent.ts';
+import type { Agent, AgentOptions } from '../../../src/agent/agent.ts';
 import { parseInstanceRecord } from '../../../src/agent/instance-record.ts';
-import type { AgentClient } from '../../../src/client/agent.ts';
-import { instanceId } from '../../../src/core/ids.ts';
-import { installedVersions } from '../../../src/core/versions/installed-versions.ts';
-import { findMysql, type MysqlInstallation } from '../../../src/engines/installation/installation.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { textOf } from '../../../src/engines/sql.ts';
+import type { AgentClient } from '../../../src/base/client/agent.ts';
+import { instanceId } from '../../../src/base/core/ids.ts';
+import { installedVersions } from '../../../src/base/core/versions/installed-versions.ts';
+import { findMysql, type MysqlInstallation } from '../../../src/base/engines/installation/installation.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { textOf } from '../../../src/base/engines/sql.ts';
+import { startAgent } from '../../../src/main/agent.ts';
 import { accountFor, agentOptions, eventually, mysqlSpec, testClient } from '../../support/agent-fixture.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 import {

@@ -6,9 +6,9 @@ import {
   enginesDirectory,
   findPostgres,
   type PostgresInstallation,
-} from '../../../src/engines/installation/installation.ts';
-import { libraryDirectory } from '../../../src/engines/installation/postgres-extension.ts';
-import { majorOf } from '../../../src/engines/installation/postgres-installation.ts';
+} from '../../../src/base/engines/installation/installation.ts';
+import { libraryDirectory } from '../../../src/base/engines/installation/postgres-extension.ts';
+import { majorOf } from '../../../src/base/engines/installation/postgres-installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 import { AuditedTransfers, rowsAt } from '../../support/update/audited-transfers.ts';
 import { UpdateGround, updateMs } from '../../support/update/update-ground.ts';

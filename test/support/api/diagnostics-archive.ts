@@ -3,11 +3,11 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
-import { withCatalog } from '../../../src/cli/server-access.ts';
-import type { DiagnosticsIndexJson } from '../../../src/core/api/diagnostics-json.ts';
-import type { Home } from '../../../src/manager/home.ts';
-import { localAccountPassword } from '../../../src/trust/core/seal.ts';
-import { readMetadataCredentials } from '../../../src/trust/manager/secrets.ts';
+import { withCatalog } from '../../../src/control/cli/server-access.ts';
+import type { DiagnosticsIndexJson } from '../../../src/base/core/api/diagnostics-json.ts';
+import type { Home } from '../../../src/control/manager/home.ts';
+import { localAccountPassword } from '../../../src/base/core/trust/seal.ts';
+import { readMetadataCredentials } from '../../../src/control/manager/secrets.ts';
 import { succeeds } from '../command-line.ts';
 import { scratchDirectory } from '../scratch.ts';
 

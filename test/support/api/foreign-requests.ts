@@ -1,5 +1,5 @@
-import type { ClusterJson } from '../../../src/core/api/rest-types.ts';
-import { isJsonObject, type Json, type JsonObject } from '../../../src/core/json.ts';
+import type { ClusterJson } from '../../../src/base/core/api/rest-types.ts';
+import { isJsonObject, type Json, type JsonObject } from '../../../src/base/core/json.ts';
 
 /** A cluster with the id of a job that has worked on it. */
 export interface KnownCluster extends ClusterJson {

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { onTestFinished } from 'vitest';
-import { ManagerClient } from '../../../src/client/manager.ts';
-import type { Home } from '../../../src/manager/home.ts';
+import { ManagerClient } from '../../../src/base/client/manager.ts';
+import type { Home } from '../../../src/control/manager/home.ts';
 import { CatalogProbe } from '../catalog/catalog-probe.ts';
 
 async function viewersPlaces(admin: ManagerClient): Promise<Record<string, unknown>> {

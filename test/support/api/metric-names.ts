@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isJsonObject } from '../../../src/core/json.ts';
-import { packageRoot } from '../../../src/system/package-root.ts';
+import { isJsonObject } from '../../../src/base/core/json.ts';
+import { packageRoot } from '../../../src/base/system/package-root.ts';
 
 /** The metrics in a PromQL expression or a Grafana variable query. */
 export function metricNamesIn(expression: string): readonly string[] {

@@ -1,5 +1,5 @@
 import { connect, type Socket } from 'node:net';
-import type { HostPort } from '../../../src/core/model.ts';
+import type { HostPort } from '../../../src/base/core/model.ts';
 
 /**
  * Sends bytes unchanged and returns the whole answer, until the server closes the connection or `until`

@@ -1,4 +1,4 @@
-import type { Role } from '../../../src/core/api/roles.ts';
+import type { Role } from '../../../src/base/core/api/roles.ts';
 
 /** Who may call the routes of the OpenAPI document. Every other GET is for viewers; any other new route needs a line. */
 const routeRoles: Readonly<Record<string, Role>> = {

@@ -1,8 +1,8 @@
-import { Catalog } from '../../../src/catalog/catalog.ts';
-import type { Credential } from '../../../src/trust/catalog/credentials.ts';
-import { MetadataDatabase } from '../../../src/catalog/database/database.ts';
-import type { Home } from '../../../src/manager/home.ts';
-import { catalogKey, readMetadataCredentials } from '../../../src/trust/manager/secrets.ts';
+import { Catalog } from '../../../src/control/catalog/catalog.ts';
+import type { Credential } from '../../../src/control/catalog/trust/credentials.ts';
+import { MetadataDatabase } from '../../../src/control/catalog/database/database.ts';
+import type { Home } from '../../../src/control/manager/home.ts';
+import { catalogKey, readMetadataCredentials } from '../../../src/control/manager/secrets.ts';
 
 /** An account created by the manager, decrypted with the keys of the home. */
 export async function catalogAccount(home: Home, scope: string, purpose: string): Promise<Credential> {

@@ -1,11 +1,11 @@
-import type { Catalog } from '../../../src/catalog/catalog.ts';
-import type { ClusterMemo } from '../../../src/catalog/nodes/cluster-memo.ts';
-import type { NewComputeNode } from '../../../src/catalog/nodes/compute-nodes.ts';
-import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
-import type { NewStorageNode } from '../../../src/catalog/nodes/storage-nodes.ts';
-import { instanceId, type ClusterId, type ShardId } from '../../../src/core/ids.ts';
-import type { HaMode } from '../../../src/core/model.ts';
-import type { NewMachine } from '../../../src/catalog/nodes/machines.ts';
+import type { Catalog } from '../../../src/control/catalog/catalog.ts';
+import type { ClusterMemo } from '../../../src/control/catalog/nodes/cluster-memo.ts';
+import type { NewComputeNode } from '../../../src/control/catalog/nodes/compute-nodes.ts';
+import { clusterScope } from '../../../src/control/catalog/trust/credentials.ts';
+import type { NewStorageNode } from '../../../src/control/catalog/nodes/storage-nodes.ts';
+import { instanceId, type ClusterId, type ShardId } from '../../../src/base/core/ids.ts';
+import type { HaMode } from '../../../src/base/core/model.ts';
+import type { NewMachine } from '../../../src/control/catalog/nodes/machines.ts';
 
 /** A machine as registered by create_machine, with the given differences. */
 export function newMachine(

@@ -1,16 +1,16 @@
-import { Catalog } from '../../../src/catalog/catalog.ts';
-import { clusterScope, type Credential } from '../../../src/trust/catalog/credentials.ts';
-import { MetadataDatabase, metadataDatabaseName } from '../../../src/catalog/database/database.ts';
-import type { AccountPurpose } from '../../../src/core/agent-protocol.ts';
-import { clusterId } from '../../../src/core/ids.ts';
-import type { ComputeNode, HostPort, StorageNode } from '../../../src/core/model.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import type { SqlAddress, SqlParameter, SqlRow, SqlSession } from '../../../src/engines/sql.ts';
-import type { Home } from '../../../src/manager/home.ts';
-import type { SideKeys } from '../../../src/standby/catalog/sides.ts';
-import type { Side } from '../../../src/standby/core/side.ts';
-import { catalogKey, readMetadataCredentials } from '../../../src/trust/manager/secrets.ts';
+import { Catalog } from '../../../src/control/catalog/catalog.ts';
+import { clusterScope, type Credential } from '../../../src/control/catalog/trust/credentials.ts';
+import { MetadataDatabase, metadataDatabaseName } from '../../../src/control/catalog/database/database.ts';
+import type { AccountPurpose } from '../../../src/base/core/agent-protocol.ts';
+import { clusterId } from '../../../src/base/core/ids.ts';
+import type { ComputeNode, HostPort, StorageNode } from '../../../src/base/core/model.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import type { SqlAddress, SqlParameter, SqlRow, SqlSession } from '../../../src/base/engines/sql.ts';
+import type { Home } from '../../../src/control/manager/home.ts';
+import type { SideKeys } from '../../../src/control/catalog/pairs/sides.ts';
+import type { Side } from '../../../src/base/core/pairs/side.ts';
+import { catalogKey, readMetadataCredentials } from '../../../src/control/manager/secrets.ts';
 
 export interface ProbedShard {
   readonly id: number;

@@ -1,6 +1,6 @@
 import type { Client } from 'pg';
 import { onTestFinished } from 'vitest';
-import type { HostPort } from '../../../src/core/model.ts';
+import type { HostPort } from '../../../src/base/core/model.ts';
 import type { ComputeNode } from '../compute-node.ts';
 import { FreezingProxy } from '../fakes/freezing-proxy.ts';
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { vi } from 'vitest';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import type { SqlSession } from '../../../src/engines/sql.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import type { SqlSession } from '../../../src/base/engines/sql.ts';
 import type { ComputeNode } from '../compute-node.ts';
 import { rowsAt } from '../second-compute-node.ts';
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { expect } from 'vitest';
-import { textOf } from '../../../src/engines/sql.ts';
+import { textOf } from '../../../src/base/engines/sql.ts';
 import { eventually, type CatalogProbe } from '../catalog/catalog-probe.ts';
 
 /** Rows of the tables that `create` makes. */

@@ -1,16 +1,19 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
-import { startAgent, type Agent } from '../../../src/agent/agent.ts';
-import { Catalog } from '../../../src/catalog/catalog.ts';
-import { AgentClients } from '../../../src/client/agent.ts';
-import type { Account, InstanceView } from '../../../src/core/agent-protocol.ts';
-import { instanceId, type ClusterId, type MachineId } from '../../../src/core/ids.ts';
-import type { MachineType } from '../../../src/core/model.ts';
-import type { MysqlInstanceSpec } from '../../../src/engines/mysql/spec.ts';
-import type { PostgresInstanceSpec } from '../../../src/engines/postgres/spec.ts';
-import type { Services } from '../../../src/jobs/services.ts';
-import { clusterScope, type Credential } from '../../../src/trust/catalog/credentials.ts';
+import type { Agent } from '../../../src/agent/agent.ts';
+import { Catalog } from '../../../src/control/catalog/catalog.ts';
+import { AgentClients } from '../../../src/base/client/agent.ts';
+import type { Account, InstanceView } from '../../../src/base/core/agent-protocol.ts';
+import { instanceId, type ClusterId, type MachineId } from '../../../src/base/core/ids.ts';
+import type { MachineType } from '../../../src/base/core/model.ts';
+import type { MysqlInstanceSpec } from '../../../src/base/engines/mysql/spec.ts';
+import type { PostgresInstanceSpec } from '../../../src/base/engines/postgres/spec.ts';
+import { allLeftovers } from '../../../src/control/jobs/leftovers.ts';
+import type { Services } from '../../../src/control/jobs/services.ts';
+import { clusterScope, type Credential } from '../../../src/control/catalog/trust/credentials.ts';
+import { startAgent } from '../../../src/main/agent.ts';
+import { missions } from '../../../src/main/job-types.ts';
 import { startMetadataServer } from '../metadata-server.ts';
 import { scratchDirectory } from '../scratch.ts';
 
@@ -208,6 +211,7 @@ async function build(place: SmallClusterPlace, cleanups: Cleanup[]): Promise<Sma
     targetsFile: join(directory, 'targets.json'),
     apiScheme: 'http',
     answerPeer: notHere,
+    leftovers: allLeftovers(missions),
     jobs: { submit: notHere, waitFor: notHere, cancel: notHere },
     managers: {
       self: { hostaddr, port: 1 },

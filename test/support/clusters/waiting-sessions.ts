@@ -1,7 +1,7 @@
 import type { Client } from 'pg';
 import { expect } from 'vitest';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import type { SqlSession } from '../../../src/engines/sql.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import type { SqlSession } from '../../../src/base/engines/sql.ts';
 import type { ComputeNode } from '../compute-node.ts';
 import { outcomeOf, valueOf } from './cluster-messages.ts';
 

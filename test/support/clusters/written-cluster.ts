@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { expect } from 'vitest';
-import type { ClusterJson, ShardJson, StorageNodeJson } from '../../../src/core/api/rest-types.ts';
-import { clusterId } from '../../../src/core/ids.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { numberOf, type SqlSession } from '../../../src/engines/sql.ts';
-import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
+import type { ClusterJson, ShardJson, StorageNodeJson } from '../../../src/base/core/api/rest-types.ts';
+import { clusterId } from '../../../src/base/core/ids.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { numberOf, type SqlSession } from '../../../src/base/engines/sql.ts';
+import { clusterScope } from '../../../src/control/catalog/trust/credentials.ts';
 import type { TestInstallation } from '../installation.ts';
 
 const password = 'An0ther-Secret';

@@ -1,7 +1,7 @@
-import type { Token } from '../../../src/trust/catalog/tokens.ts';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import type { AuditEntryJson } from '../../../src/core/api/rest-types.ts';
-import type { AuditLog, TokenDirectory } from '../../../src/http/options.ts';
+import type { Token } from '../../../src/control/catalog/trust/tokens.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import type { AuditEntryJson } from '../../../src/base/core/api/rest-types.ts';
+import type { AuditLog, TokenDirectory } from '../../../src/control/http/options.ts';
 
 /** Keeps tokens in memory. */
 export function tokenStub(): TokenDirectory {

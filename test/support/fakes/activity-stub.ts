@@ -1,5 +1,5 @@
-import type { ActorJson, LockWaitJson, StatementJson } from '../../../src/core/api/activity-json.ts';
-import type { ClusterActivity } from '../../../src/queries/activity/cluster-activity.ts';
+import type { ActorJson, LockWaitJson, StatementJson } from '../../../src/base/core/api/activity-json.ts';
+import type { ClusterActivity } from '../../../src/features/activity/queries/cluster-activity.ts';
 
 /** In every text that can contain values. */
 export const privateValue = '4111-1111';

@@ -1,5 +1,5 @@
-import { colonAddress, type HostPort } from '../../../src/core/model.ts';
-import { signRequest } from '../../../src/trust/core/request-signature.ts';
+import { colonAddress, type HostPort } from '../../../src/base/core/model.ts';
+import { signRequest } from '../../../src/base/core/trust/request-signature.ts';
 
 /** Whether an agent obeys a manager of an earlier version, which signs with the secret of the installation itself. */
 export async function obeysEarlierManager(agent: HostPort, secret: string): Promise<boolean> {

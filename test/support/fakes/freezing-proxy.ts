@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import type { HostPort } from '../../../src/core/model.ts';
+import type { HostPort } from '../../../src/base/core/model.ts';
 
 /**
  * A proxy in front of a server that can simulate a hang: connections are accepted and stay open, but no data

@@ -1,16 +1,16 @@
-import { KlusterError, violationsError } from '../../../src/core/errors/kluster-error.ts';
-import { jobId, type JobId } from '../../../src/core/ids.ts';
-import { parseParameters } from '../../../src/core/parameters/parse.ts';
+import { KlusterError, violationsError } from '../../../src/base/core/errors/kluster-error.ts';
+import { jobId, type JobId } from '../../../src/base/core/ids.ts';
+import { parseParameters } from '../../../src/base/core/parameters/parse.ts';
 import type {
   JobDirectory,
   JobEventBase,
   JobEventOptions,
   JobQuery,
   JobSubmission,
-} from '../../../src/jobs/directory.ts';
-import type { JobLine } from '../../../src/jobs/job-log.ts';
-import type { AnyMission, JobView } from '../../../src/jobs/mission.ts';
-import { shownParas } from '../../../src/jobs/secrets.ts';
+} from '../../../src/control/jobs/directory.ts';
+import type { JobLine } from '../../../src/control/jobs/job-log.ts';
+import type { AnyMission, JobView } from '../../../src/control/jobs/mission.ts';
+import { shownParas } from '../../../src/control/jobs/secrets.ts';
 
 interface Watched {
   view: JobView;

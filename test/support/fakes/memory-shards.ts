@@ -1,8 +1,8 @@
-import type { OpenShardKind } from '../../../src/catalog/shard-kinds/sources.ts';
-import type { ShardRecord } from '../../../src/catalog/shard-records.ts';
-import type { ShardLedger } from '../../../src/catalog/shard-ledger.ts';
-import { clusterId, shardId, type StorageNodeId } from '../../../src/core/ids.ts';
-import type { Shard, StorageNode } from '../../../src/core/model.ts';
+import type { OpenShardKind } from '../../../src/control/catalog/shard-kinds/sources.ts';
+import type { ShardRecord } from '../../../src/control/catalog/shard-records.ts';
+import type { ShardLedger } from '../../../src/control/catalog/shard-ledger.ts';
+import { clusterId, shardId, type StorageNodeId } from '../../../src/base/core/ids.ts';
+import type { Shard, StorageNode } from '../../../src/base/core/model.ts';
 
 /** The label of its instances. */
 export const ownRole = 'memory';

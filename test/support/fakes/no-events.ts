@@ -1,4 +1,4 @@
-import type { EventDirectory } from '../../../src/http/event-directory.ts';
+import type { EventDirectory } from '../../../src/control/http/event-directory.ts';
 
 /** An event directory without events. */
 export const noEvents: EventDirectory = {

@@ -1,4 +1,4 @@
-import type { SeriesReader } from '../../../src/queries/series.ts';
+import type { SeriesReader } from '../../../src/control/queries/series.ts';
 
 /** For servers without agents. */
 export const noSeries: Pick<SeriesReader, 'read' | 'live'> = {

@@ -2,11 +2,11 @@ import { join } from 'node:path';
 import { connect } from 'node:net';
 import { once } from 'node:events';
 import Type from 'typebox';
-import type { EngineInstance } from '../../../src/engines/engine.ts';
-import { defineEngine, type InstanceInput } from '../../../src/engines/engine-kind.ts';
-import { instanceFields } from '../../../src/engines/instance-spec.ts';
-import { Installed } from '../../../src/engines/installed.ts';
-import { replaceFile } from '../../../src/system/replace-file.ts';
+import type { EngineInstance } from '../../../src/base/engines/engine.ts';
+import { defineEngine, type InstanceInput } from '../../../src/base/engines/engine-kind.ts';
+import { instanceFields } from '../../../src/base/engines/instance-spec.ts';
+import { Installed } from '../../../src/base/engines/installed.ts';
+import { replaceFile } from '../../../src/base/system/replace-file.ts';
 
 const relaySpec = Type.Object({
   engine: Type.Literal('relay'),

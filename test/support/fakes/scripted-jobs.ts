@@ -1,16 +1,16 @@
 import { pino } from 'pino';
 import Type from 'typebox';
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
-import type { MetadataDatabase } from '../../../src/catalog/database/database.ts';
-import { firstRow, textOf, textOrNull } from '../../../src/catalog/database/sql.ts';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import type { JobId } from '../../../src/core/ids.ts';
-import type { Json, JsonObject } from '../../../src/core/json.ts';
-import { text } from '../../../src/core/parameters/fields.ts';
-import { JobEngine, type JobEngineOptions } from '../../../src/jobs/engine.ts';
-import type { JobEvent } from '../../../src/jobs/job-event.ts';
-import { defineMission, type JobView } from '../../../src/jobs/mission.ts';
-import type { PlanNode, Step, StepContext } from '../../../src/jobs/plan.ts';
+import type { MetadataDatabase } from '../../../src/control/catalog/database/database.ts';
+import { firstRow, textOf, textOrNull } from '../../../src/control/catalog/database/sql.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import type { JobId } from '../../../src/base/core/ids.ts';
+import type { Json, JsonObject } from '../../../src/base/core/json.ts';
+import { text } from '../../../src/base/core/parameters/fields.ts';
+import { JobEngine, type JobEngineOptions } from '../../../src/control/jobs/engine.ts';
+import type { JobEvent } from '../../../src/control/jobs/job-event.ts';
+import { defineMission, type JobView } from '../../../src/control/jobs/mission.ts';
+import type { PlanNode, Step, StepContext } from '../../../src/control/jobs/plan.ts';
 import { startMetadataServer, type MetadataServer } from '../metadata-server.ts';
 
 /** The actions of the steps of test jobs, in order. */

@@ -5,20 +5,23 @@ import {
   engineUser,
   findPostgres,
   type PostgresInstallation,
-} from '../../../src/engines/installation/installation.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import type { SqlAddress, SqlRow } from '../../../src/engines/sql.ts';
-import { noChoices, type Finding, type ImportChoices } from '../../../src/imports/core/findings.ts';
-import type { SourceAddress } from '../../../src/imports/core/source-address.ts';
-import { checkImport, type CheckResult } from '../../../src/imports/engines/postgres/check/check-import.ts';
+} from '../../../src/base/engines/installation/installation.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import type { SqlAddress, SqlRow } from '../../../src/base/engines/sql.ts';
+import { noChoices, type Finding, type ImportChoices } from '../../../src/features/imports/core/findings.ts';
+import type { SourceAddress } from '../../../src/base/core/imports/source-address.ts';
+import {
+  checkImport,
+  type CheckResult,
+} from '../../../src/features/imports/engines/postgres/check/check-import.ts';
 import {
   activateTarget,
   completeTarget,
   createTargetDatabase,
   defineTarget,
   type DefineRequest,
-} from '../../../src/imports/engines/postgres/define/define-target.ts';
-import { runProgram } from '../../../src/system/run-program.ts';
+} from '../../../src/features/imports/engines/postgres/define/define-target.ts';
+import { runProgram } from '../../../src/base/system/run-program.ts';
 import type { ComputeNode } from '../compute-node.ts';
 
 const deadlineMs = 480_000;

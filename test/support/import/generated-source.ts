@@ -1,5 +1,5 @@
 import type { Client } from 'pg';
-import { quoteIdentifier } from '../../../src/engines/postgres/quote.ts';
+import { quoteIdentifier } from '../../../src/base/engines/postgres/quote.ts';
 import { Random } from '../../chaos/support/random.ts';
 import { createFirstTables } from '../lifetime/definitions.ts';
 import { oddRole } from '../lifetime/names.ts';

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import Value from 'typebox/value';
 import { expect } from 'vitest';
-import type { JsonObject } from '../../../src/core/json.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { textOf, type SqlAddress, type SqlRow } from '../../../src/engines/sql.ts';
-import { ImportList, type ImportStatus } from '../../../src/imports/core/import-status.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { textOf, type SqlAddress, type SqlRow } from '../../../src/base/engines/sql.ts';
+import { ImportList, type ImportStatus } from '../../../src/base/core/imports/import-status.ts';
 import { CatalogProbe } from '../catalog/catalog-probe.ts';
 import { kluster } from '../command-line.ts';
 import { ProcessInstallation } from '../installation-process.ts';

@@ -1,25 +1,31 @@
 import { expect } from 'vitest';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { until } from '../../../src/core/timing.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import type { SqlAddress } from '../../../src/engines/sql.ts';
-import { importRows } from '../../../src/imports/agent/rows/import-rows.ts';
-import type { Facts } from '../../../src/imports/agent/rows/rows-run.ts';
-import type { ImportPlan } from '../../../src/imports/core/plan.ts';
-import { revisePlan } from '../../../src/imports/engines/postgres/check/revise-plan.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { until } from '../../../src/base/core/timing.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
+import { importRows } from '../../../src/features/imports/agent/rows/import-rows.ts';
+import type { Facts } from '../../../src/features/imports/agent/rows/rows-run.ts';
+import type { ImportPlan } from '../../../src/features/imports/core/plan.ts';
+import { revisePlan } from '../../../src/features/imports/engines/postgres/check/revise-plan.ts';
 import {
   activateTarget,
   completeTarget,
   createTargetDatabase,
   defineTarget,
   type DefineRequest,
-} from '../../../src/imports/engines/postgres/define/define-target.ts';
-import { requireSameDefinitions } from '../../../src/imports/engines/postgres/definitions/fingerprint.ts';
-import { closeCluster, openCluster } from '../../../src/imports/engines/postgres/gate/cluster-gate.ts';
-import { createProgress, removeFromTarget } from '../../../src/imports/engines/postgres/rows/position.ts';
-import { removeFromSource } from '../../../src/imports/engines/postgres/rows/publication.ts';
-import { qualified } from '../../../src/imports/engines/postgres/rows/source-tables.ts';
-import { withSource } from '../../../src/imports/engines/postgres/source-connection.ts';
+} from '../../../src/features/imports/engines/postgres/define/define-target.ts';
+import { requireSameDefinitions } from '../../../src/features/imports/engines/postgres/definitions/fingerprint.ts';
+import {
+  closeCluster,
+  openCluster,
+} from '../../../src/features/imports/engines/postgres/gate/cluster-gate.ts';
+import {
+  createProgress,
+  removeFromTarget,
+} from '../../../src/features/imports/engines/postgres/rows/position.ts';
+import { removeFromSource } from '../../../src/features/imports/engines/postgres/rows/publication.ts';
+import { qualified } from '../../../src/features/imports/engines/postgres/rows/source-tables.ts';
+import { withSource } from '../../../src/features/imports/engines/postgres/source-connection.ts';
 import type { ComputeNode } from '../compute-node.ts';
 import { DefinitionImport, dumpedDefinitions, run } from './definition-ground.ts';
 import type { SourceServer } from './source-server.ts';

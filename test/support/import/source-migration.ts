@@ -1,4 +1,4 @@
-import type { SqlAddress } from '../../../src/engines/sql.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { rowsAt } from './import-ground.ts';
 
 /** What `migrateSource` changes. The source needs it before the import begins. */

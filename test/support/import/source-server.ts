@@ -6,12 +6,12 @@ import {
   engineUser,
   findPostgres,
   type PostgresInstallation,
-} from '../../../src/engines/installation/installation.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { quoteIdentifier, quoteText } from '../../../src/engines/postgres/quote.ts';
-import type { SqlAddress, SqlRow } from '../../../src/engines/sql.ts';
-import { sourceUrl, type SourceAddress } from '../../../src/imports/core/source-address.ts';
-import { makeCertificate, newKey, privateKeyText } from '../../../src/trust/core/make-certificate.ts';
+} from '../../../src/base/engines/installation/installation.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { quoteIdentifier, quoteText } from '../../../src/base/engines/postgres/quote.ts';
+import type { SqlAddress, SqlRow } from '../../../src/base/engines/sql.ts';
+import { sourceUrl, type SourceAddress } from '../../../src/base/core/imports/source-address.ts';
+import { makeCertificate, newKey, privateKeyText } from '../../../src/base/core/trust/make-certificate.ts';
 import { startPostgresIn } from '../postgres-process.ts';
 import { reservePort } from '../run/reserved-port.ts';
 

@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import type { JobJson } from '../../../src/core/api/rest-types.ts';
-import type { JsonObject } from '../../../src/core/json.ts';
-import { quotedName } from '../../../src/core/parameters/sql-name.ts';
-import type { ShardedTable } from '../../../src/engines/postgres/sharded-tables.ts';
+import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
+import { quotedName } from '../../../src/base/core/parameters/sql-name.ts';
+import type { ShardedTable } from '../../../src/base/engines/postgres/sharded-tables.ts';
 import { addSome, changes, dropTable } from './definitions.ts';
 import { computedIndexes } from './indexes.ts';
 import type { Life } from './life.ts';

@@ -1,4 +1,4 @@
-import { quoteIdentifier } from '../../../src/engines/postgres/quote.ts';
+import { quoteIdentifier } from '../../../src/base/engines/postgres/quote.ts';
 import { oddSchema } from './names.ts';
 
 /** A column type that compute nodes accept (docs/sql.md, "Types"). */

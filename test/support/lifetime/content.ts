@@ -1,5 +1,5 @@
 import type { Client } from 'pg';
-import { quoteText } from '../../../src/engines/postgres/quote.ts';
+import { quoteText } from '../../../src/base/engines/postgres/quote.ts';
 import { lookups } from './indexes.ts';
 import { oddRole, oddSchema } from './names.ts';
 

@@ -1,4 +1,4 @@
-import { quoteIdentifier, quoteText } from '../../../src/engines/postgres/quote.ts';
+import { quoteIdentifier, quoteText } from '../../../src/base/engines/postgres/quote.ts';
 import { commonObjects, text } from './column-types.ts';
 import { computedIndexes } from './indexes.ts';
 import type { Life } from './life.ts';

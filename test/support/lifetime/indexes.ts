@@ -1,6 +1,6 @@
 import type { Client } from 'pg';
 import { expect } from 'vitest';
-import type { DoctorJson } from '../../../src/core/api/rest-types.ts';
+import type { DoctorJson } from '../../../src/base/core/api/rest-types.ts';
 import { nameOf, type Table } from './tables.ts';
 
 /** Every table has these indexes, whose entries the compute nodes compute. */

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import type { JsonObject } from '../../../src/core/json.ts';
-import type { JobJson } from '../../../src/core/api/rest-types.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
+import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
 import { answered } from '../../chaos/support/answered.ts';
 import type { ProcessInstallation } from '../installation-process.ts';
 

@@ -1,9 +1,9 @@
 import type { ClientConfig } from 'pg';
 import { expect } from 'vitest';
-import type { JsonObject } from '../../../src/core/json.ts';
-import type { JobJson } from '../../../src/core/api/rest-types.ts';
-import { digestOf } from '../../../src/engines/mysql/table-digest.ts';
-import { readShardedTables, type ShardedTable } from '../../../src/engines/postgres/sharded-tables.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
+import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
+import { digestOf } from '../../../src/base/engines/mysql/table-digest.ts';
+import { readShardedTables, type ShardedTable } from '../../../src/base/engines/postgres/sharded-tables.ts';
 import { Random } from '../../chaos/support/random.ts';
 import { eventually, type CatalogProbe } from '../catalog/catalog-probe.ts';
 import { expectHealthy } from '../healthy.ts';

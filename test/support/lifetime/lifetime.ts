@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Client, ClientConfig } from 'pg';
 import { expect } from 'vitest';
-import { quoteIdentifier } from '../../../src/engines/postgres/quote.ts';
+import { quoteIdentifier } from '../../../src/base/engines/postgres/quote.ts';
 import { CatalogProbe } from '../catalog/catalog-probe.ts';
 import { expectHealthy } from '../healthy.ts';
 import { ProcessInstallation } from '../installation-process.ts';

@@ -1,4 +1,4 @@
-import { quoteIdentifier, quoteText } from '../../../src/engines/postgres/quote.ts';
+import { quoteIdentifier, quoteText } from '../../../src/base/engines/postgres/quote.ts';
 import type { Random } from '../../chaos/support/random.ts';
 import { columnTypes, text, type ColumnType } from './column-types.ts';
 import { namePrefixes, oddSchema } from './names.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, DatabaseError, type ClientConfig } from 'pg';
 import { expect } from 'vitest';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
 import { eventually } from '../catalog/catalog-probe.ts';
 import { contentOf, type Content } from './content.ts';
 

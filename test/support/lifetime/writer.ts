@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DatabaseError } from 'pg';
 import { expect } from 'vitest';
-import { quoteText } from '../../../src/engines/postgres/quote.ts';
+import { quoteText } from '../../../src/base/engines/postgres/quote.ts';
 import type { Random } from '../../chaos/support/random.ts';
 import type { ColumnType } from './column-types.ts';
 import { nameOf, type Table } from './tables.ts';

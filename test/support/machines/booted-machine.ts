@@ -5,7 +5,7 @@ import { copyFile, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { vi } from 'vitest';
-import { packageRoot } from '../../../src/system/package-root.ts';
+import { packageRoot } from '../../../src/base/system/package-root.ts';
 
 const run = promisify(execFile);
 const unitsOfSystem = '/lib/systemd/system';

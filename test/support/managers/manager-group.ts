@@ -1,15 +1,15 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
-import type { EtcdClient } from '../../../src/leadership/etcd-client.ts';
-import type { GroupState } from '../../../src/leadership/group-state.ts';
-import { Group } from '../../../src/leadership/group.ts';
-import { identityOf, sendSignal } from '../../../src/system/process-identity.ts';
+import type { EtcdClient } from '../../../src/control/leadership/etcd-client.ts';
+import type { GroupState } from '../../../src/control/leadership/group-state.ts';
+import { Group } from '../../../src/control/leadership/group.ts';
+import { identityOf, sendSignal } from '../../../src/base/system/process-identity.ts';
 import {
   ensureAuthority,
   storeAuthority,
   type Authority,
-} from '../../../src/trust/leadership/certificates.ts';
+} from '../../../src/control/leadership/certificates.ts';
 
 const ports = { port: 35_001, consensusPort: 35_004, channelPort: 35_005 };
 

@@ -1,10 +1,10 @@
-import { AgentClient } from '../../../src/client/agent.ts';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import type { HostPort } from '../../../src/core/model.ts';
-import { openMysql } from '../../../src/engines/mysql/session/connection.ts';
-import type { Home } from '../../../src/manager/home.ts';
-import { acceptsPassword } from '../../../src/trust/engines/mysql/password-change.ts';
-import { installationSecret, readMetadataCredentials } from '../../../src/trust/manager/secrets.ts';
+import { AgentClient } from '../../../src/base/client/agent.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import type { HostPort } from '../../../src/base/core/model.ts';
+import { openMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import type { Home } from '../../../src/control/manager/home.ts';
+import { acceptsPassword } from '../../../src/base/engines/mysql/password-change.ts';
+import { installationSecret, readMetadataCredentials } from '../../../src/control/manager/secrets.ts';
 import { obeysEarlierManager } from '../fakes/earlier-manager.ts';
 
 const waitMs = 10_000;

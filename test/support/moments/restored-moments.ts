@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../chaos/support/random.ts';
-import type { JobJson } from '../../../src/core/api/rest-types.ts';
+import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
 import type { CatalogProbe } from '../catalog/catalog-probe.ts';
 import { expectHealthy } from '../healthy.ts';
 import type { TestInstallation } from '../installation.ts';

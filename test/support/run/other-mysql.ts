@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { enginesDirectory } from '../../../src/engines/installation/installation.ts';
+import { enginesDirectory } from '../../../src/base/engines/installation/installation.ts';
 
 /**
  * With `KLUSTER_TEST_MYSQL=8.4.2`, all processes of the run get an engines directory whose only MySQL is this one of

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
 import type { TestRun } from './test-run.ts';
 import { bytesOfWorker, workers } from './workers.ts';
 

@@ -1,4 +1,4 @@
-import { closeMysql, MysqlSession, openMysql } from '../../../src/engines/mysql/session/connection.ts';
+import { closeMysql, MysqlSession, openMysql } from '../../../src/base/engines/mysql/session/connection.ts';
 import type { ComputeNode } from '../compute-node.ts';
 import { afterFile } from '../run/after-file.ts';
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
-import type { SqlAddress } from '../../../src/engines/sql.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { afterFile } from '../run/after-file.ts';
 import { openClient } from '../sql-cases/case-session.ts';
 import { outcomeOf } from '../two-servers.ts';

@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
-import { storageNodeId } from '../../../src/core/ids.ts';
-import type { HaMode } from '../../../src/core/model.ts';
-import { diagnose } from '../../../src/ha/diagnose/diagnose.ts';
-import type { ShardAction } from '../../../src/ha/diagnose/diagnosis.ts';
-import type { ShardState } from '../../../src/ha/diagnose/shard-states.ts';
-import { defaultFailoverPolicy, type NodeAnswer } from '../../../src/ha/observe/shard-observation.ts';
+import { storageNodeId } from '../../../src/base/core/ids.ts';
+import type { HaMode } from '../../../src/base/core/model.ts';
+import { diagnose } from '../../../src/control/ha/diagnose/diagnose.ts';
+import type { ShardAction } from '../../../src/control/ha/diagnose/diagnosis.ts';
+import type { ShardState } from '../../../src/control/ha/diagnose/shard-states.ts';
+import { defaultFailoverPolicy, type NodeAnswer } from '../../../src/control/ha/observe/shard-observation.ts';
 import { seen, shard } from './shard-observations.ts';
 
 /** A row in a table of states: the answers of the nodes, and the expected diagnosis. */

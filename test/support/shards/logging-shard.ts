@@ -1,5 +1,5 @@
-import { GtidSet } from '../../../src/core/gtid-set.ts';
-import type { LogFile, LogSource } from '../../../src/engines/log-source.ts';
+import { GtidSet } from '../../../src/base/core/gtid-set.ts';
+import type { LogFile, LogSource } from '../../../src/base/engines/log-source.ts';
 import { logBeginning, loggedTransaction, type WrittenTransaction } from '../binary-log-writer.ts';
 
 interface HistoryEntry extends WrittenTransaction {

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { textOf, type SqlRow, type SqlSession } from '../../../src/engines/sql.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { textOf, type SqlRow, type SqlSession } from '../../../src/base/engines/sql.ts';
 import { addAccount, nameShard } from '../compute-engines.ts';
 import type { MetadataServer } from '../metadata-server.ts';
 

@@ -1,12 +1,12 @@
-import type { InstanceStanding, InstanceView } from '../../../src/core/agent-protocol.ts';
-import { clusterId, instanceId, machineId, shardId, storageNodeId } from '../../../src/core/ids.ts';
-import type { StorageNode } from '../../../src/core/model.ts';
+import type { InstanceStanding, InstanceView } from '../../../src/base/core/agent-protocol.ts';
+import { clusterId, instanceId, machineId, shardId, storageNodeId } from '../../../src/base/core/ids.ts';
+import type { StorageNode } from '../../../src/base/core/model.ts';
 import {
   defaultFailoverPolicy,
   type NodeAnswer,
   type NodeObservation,
   type ShardObservation,
-} from '../../../src/ha/observe/shard-observation.ts';
+} from '../../../src/control/ha/observe/shard-observation.ts';
 
 /** UUID of the server that has committed the transactions of the shard. */
 export const uuid = '3e11fa47-71ca-11e1-9e33-c80aa9429562';

@@ -2,7 +2,7 @@ import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { packageRoot } from '../../../src/system/package-root.ts';
+import { packageRoot } from '../../../src/base/system/package-root.ts';
 import { Namespace } from '../machines/namespace.ts';
 
 const run = promisify(execFile);

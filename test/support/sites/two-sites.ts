@@ -1,7 +1,7 @@
 import { chmod, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { JobJson } from '../../../src/core/api/rest-types.ts';
-import type { JsonObject } from '../../../src/core/json.ts';
+import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
 import { expectHealthy } from '../healthy.ts';
 import { ProcessInstallation } from '../installation-process.ts';
 import { SiteNetwork, siteNames, type SiteLayout, type SiteName } from './site-network.ts';

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { savedText } from '../../../src/core/saved-text.ts';
+import { savedText } from '../../../src/base/core/saved-text.ts';
 
 /** The format is described in test/cases/README.md. */
 

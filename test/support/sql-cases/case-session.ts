@@ -1,5 +1,5 @@
 import { Client, DatabaseError, type ClientConfig } from 'pg';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
 import { orderedStatements, type CaseRequest } from './case-file.ts';
 
 /** A request that was sent, or waits for the previous one of its session. */

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { escapeIdentifier, escapeLiteral, type Client, type ClientConfig } from 'pg';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
-import type { SqlAddress } from '../../../src/engines/sql.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { eventually } from '../catalog/catalog-probe.ts';
 import type { SqlCase } from './case-file.ts';
 import { rememberGlobals } from './globals.ts';

@@ -1,20 +1,20 @@
 import { chown, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { storeSnapshot } from '../../../src/catalog/logs/definition-snapshots.ts';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
-import { clusterId } from '../../../src/core/ids.ts';
-import { engineUser } from '../../../src/engines/installation/installation.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import { awaitDefinitions, begunSnapshot } from '../../../src/engines/postgres/definitions.ts';
-import { appliedDefinition } from '../../../src/engines/postgres/routes.ts';
-import { settingsStatement } from '../../../src/engines/postgres/session-settings.ts';
+import { storeSnapshot } from '../../../src/control/catalog/logs/definition-snapshots.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
+import { clusterId } from '../../../src/base/core/ids.ts';
+import { engineUser } from '../../../src/base/engines/installation/installation.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { awaitDefinitions, begunSnapshot } from '../../../src/base/engines/postgres/definitions.ts';
+import { appliedDefinition } from '../../../src/base/engines/postgres/routes.ts';
+import { settingsStatement } from '../../../src/base/engines/postgres/session-settings.ts';
 import {
   describingSettings,
   selectDescription,
-} from '../../../src/engines/postgres/snapshots/description.ts';
-import { takeSnapshot } from '../../../src/engines/postgres/snapshots/take-snapshot.ts';
-import { textOf, type SqlAddress, type SqlSession } from '../../../src/engines/sql.ts';
+} from '../../../src/base/engines/postgres/snapshots/description.ts';
+import { takeSnapshot } from '../../../src/base/engines/postgres/snapshots/take-snapshot.ts';
+import { textOf, type SqlAddress, type SqlSession } from '../../../src/base/engines/sql.ts';
 import {
   computeNodeSettings,
   joinComputeNode,

@@ -1,20 +1,24 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { executedGtids } from '../../../src/engines/mysql/replication/gtid.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import type { SqlAddress, SqlRow } from '../../../src/engines/sql.ts';
-import { Follower } from '../../../src/standby/agent/follow/follower.ts';
-import { openArchive } from '../../../src/standby/core/follow/archive-calls.ts';
-import { readPrimaries, type FollowerFacts, type Orders } from '../../../src/standby/core/follow/protocol.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { executedGtids } from '../../../src/base/engines/mysql/replication/gtid.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import type { SqlAddress, SqlRow } from '../../../src/base/engines/sql.ts';
+import { Follower } from '../../../src/features/standby/agent/follow/follower.ts';
+import { openArchive } from '../../../src/features/standby/core/follow/archive-calls.ts';
+import {
+  readPrimaries,
+  type FollowerFacts,
+  type Orders,
+} from '../../../src/features/standby/core/follow/protocol.ts';
 import {
   positionAfter,
   type MetadataPosition,
   type MetadataTransaction,
-} from '../../../src/standby/core/metadata-log.ts';
-import { peerThrough } from '../../../src/standby/core/peer.ts';
-import { storeStart } from '../../../src/standby/engines/mysql/position.ts';
+} from '../../../src/features/standby/core/metadata-log.ts';
+import { peerThrough } from '../../../src/base/core/pairs/peer.ts';
+import { storeStart } from '../../../src/features/standby/engines/mysql/position.ts';
 import { startMetadataServer, type MetadataServer } from '../metadata-server.ts';
 import { scratchDirectory } from '../scratch.ts';
 

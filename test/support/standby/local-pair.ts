@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
-import type { JobJson } from '../../../src/core/api/rest-types.ts';
-import type { JsonObject } from '../../../src/core/json.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import type { SqlAddress, SqlRow } from '../../../src/engines/sql.ts';
-import type { Side } from '../../../src/standby/core/side.ts';
+import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import type { SqlAddress, SqlRow } from '../../../src/base/engines/sql.ts';
+import type { Side } from '../../../src/base/core/pairs/side.ts';
 import { CatalogProbe } from '../catalog/catalog-probe.ts';
 import { ProcessInstallation } from '../installation-process.ts';
 import { scratchDirectory } from '../scratch.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { expect } from 'vitest';
-import type { SqlAddress } from '../../../src/engines/sql.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 
 const accounts = 20;
 

@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { ownJob } from '../../../src/jobs/directory.ts';
+import { ownJob } from '../../../src/control/jobs/directory.ts';
 import { expectTransfers } from '../standby/transfers.ts';
 import { timeAfterCommits } from '../time-after-commits.ts';
 import { answerText } from './record-stages.ts';

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { colonAddress, type HostPort } from '../../../src/core/model.ts';
-import { clusterId } from '../../../src/core/ids.ts';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
+import { colonAddress, type HostPort } from '../../../src/base/core/model.ts';
+import { clusterId } from '../../../src/base/core/ids.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { clusterScope } from '../../../src/control/catalog/trust/credentials.ts';
 import { catalogAccount } from '../catalog/catalog-account.ts';
 import { answered } from '../../chaos/support/answered.ts';
 import { ManagerOfSeveral } from '../managers/several-managers.ts';

@@ -1,7 +1,7 @@
 import { chown, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { engineUser } from '../../../src/engines/installation/installation.ts';
+import { engineUser } from '../../../src/base/engines/installation/installation.ts';
 import { definitionsOf } from '../import/import-ground.ts';
 import { startSourceServer, type SourceServer } from '../import/source-server.ts';
 import { migratedSchema, migratedTables, migrateSource } from '../import/source-migration.ts';

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { expect } from 'vitest';
 import { detectCgroup } from '../../../src/agent/cgroup/detect.ts';
-import { underscoreAddress, type HostPort } from '../../../src/core/model.ts';
-import { clusterId } from '../../../src/core/ids.ts';
-import { findMysql } from '../../../src/engines/installation/installation.ts';
-import { clusterScope } from '../../../src/trust/catalog/credentials.ts';
+import { underscoreAddress, type HostPort } from '../../../src/base/core/model.ts';
+import { clusterId } from '../../../src/base/core/ids.ts';
+import { findMysql } from '../../../src/base/engines/installation/installation.ts';
+import { clusterScope } from '../../../src/control/catalog/trust/credentials.ts';
 import { catalogAccount } from '../catalog/catalog-account.ts';
 import { otherPatchNumber } from '../update/mysql-versions.ts';
 import { expectTransfers } from '../standby/transfers.ts';

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { expect, onTestFinished } from 'vitest';
-import type { JsonObject } from '../../../src/core/json.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
 import { CatalogProbe } from '../catalog/catalog-probe.ts';
 import { startWebhookReceiver } from '../fakes/webhook-receiver.ts';
 import { machineParas, portRange } from '../installation.ts';

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import { ManagerClient } from '../../../src/client/manager.ts';
-import { missions } from '../../../src/manager/job-types.ts';
+import { ManagerClient } from '../../../src/base/client/manager.ts';
+import { missions } from '../../../src/main/job-types.ts';
 import { loginAt, one, patiently, sqlAt, type Stage, type Tour } from './tour.ts';
 
 const otherCluster = async ({ client, id }: Tour) =>

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ManagerClient } from '../../../src/client/manager.ts';
-import type { ClusterJson, JobJson } from '../../../src/core/api/rest-types.ts';
-import type { JsonObject } from '../../../src/core/json.ts';
-import type { HostPort } from '../../../src/core/model.ts';
-import { withPostgres } from '../../../src/engines/postgres/connection.ts';
-import type { SqlAddress, SqlRow } from '../../../src/engines/sql.ts';
+import { ManagerClient } from '../../../src/base/client/manager.ts';
+import type { ClusterJson, JobJson } from '../../../src/base/core/api/rest-types.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
+import type { HostPort } from '../../../src/base/core/model.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import type { SqlAddress, SqlRow } from '../../../src/base/engines/sql.ts';
 import { answered } from '../../chaos/support/answered.ts';
 import { eventually } from '../catalog/catalog-probe.ts';
 import { expectHealthy, isIdle } from '../healthy.ts';

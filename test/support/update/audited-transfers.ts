@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'pg';
 import { expect } from 'vitest';
-import type { ClusterJson } from '../../../src/core/api/rest-types.ts';
-import type { HostPort } from '../../../src/core/model.ts';
+import type { ClusterJson } from '../../../src/base/core/api/rest-types.ts';
+import type { HostPort } from '../../../src/base/core/model.ts';
 
 export const applicationPassword = 'An0ther-Secret';
 

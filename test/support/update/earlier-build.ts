@@ -2,14 +2,14 @@ import { existsSync } from 'node:fs';
 import { cp, mkdir, readdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { enginesDirectory, findPostgres } from '../../../src/engines/installation/installation.ts';
+import { enginesDirectory, findPostgres } from '../../../src/base/engines/installation/installation.ts';
 import {
   extensionDirectory,
   extensionName,
   libraryDirectory,
-} from '../../../src/engines/installation/postgres-extension.ts';
-import type { PostgresInstallation } from '../../../src/engines/installation/postgres-installation.ts';
-import { packageRoot } from '../../../src/system/package-root.ts';
+} from '../../../src/base/engines/installation/postgres-extension.ts';
+import type { PostgresInstallation } from '../../../src/base/engines/installation/postgres-installation.ts';
+import { packageRoot } from '../../../src/base/system/package-root.ts';
 import { runIn } from '../clone.ts';
 
 /**

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import type { ComputeNodeJson } from '../../../src/core/api/rest-types.ts';
-import { enginesDirectory, findPostgres } from '../../../src/engines/installation/installation.ts';
-import type { PostgresInstallation } from '../../../src/engines/installation/postgres-installation.ts';
-import { readLiveProcess } from '../../../src/manager/process-file.ts';
+import type { ComputeNodeJson } from '../../../src/base/core/api/rest-types.ts';
+import { enginesDirectory, findPostgres } from '../../../src/base/engines/installation/installation.ts';
+import type { PostgresInstallation } from '../../../src/base/engines/installation/postgres-installation.ts';
+import { readLiveProcess } from '../../../src/control/manager/process-file.ts';
 import { installMs, runIn } from '../clone.ts';
 import { kluster, status, succeeds } from '../command-line.ts';
 import { copyEngines, earlierBuild, replaceExtension } from './earlier-build.ts';

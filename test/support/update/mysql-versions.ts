@@ -1,9 +1,9 @@
 import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { mysqlOfTests, olderVersions } from '../../../scripts/setup/older-mysql.ts';
-import type { MysqlInstallation } from '../../../src/engines/installation/installation.ts';
-import { mysqlIn } from '../../../src/engines/installation/mysql-installation.ts';
-import { engineMarkFile } from '../../../src/engines/installation/private-prefix.ts';
+import type { MysqlInstallation } from '../../../src/base/engines/installation/installation.ts';
+import { mysqlIn } from '../../../src/base/engines/installation/mysql-installation.ts';
+import { engineMarkFile } from '../../../src/base/engines/installation/private-prefix.ts';
 import { ownDirectory } from '../scratch.ts';
 
 /** Two patch releases of MySQL 8.4, only for long tests. `findMysql()` gives the newest version. */

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import ssh, { type SFTPWrapper } from 'ssh2';
-import type { SftpAddress } from '../../../src/backups/vault/sftp/address.ts';
+import type { SftpAddress } from '../../../src/base/vault/sftp/address.ts';
 import type { VaultServer } from './servers.ts';
 
 const { OK, EOF } = ssh.utils.sftp.STATUS_CODE;

@@ -1,4 +1,4 @@
-import type { StoredObject, Vault } from '../../../src/backups/vault/vault.ts';
+import type { StoredObject, Vault } from '../../../src/base/vault/vault.ts';
 
 /** A vault in memory that can fail before or after each operation. */
 export class MemoryVault implements Vault {

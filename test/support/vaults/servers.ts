@@ -9,12 +9,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import ssh from 'ssh2';
 import { unpackedToolDirectory } from '../../../scripts/setup/unpacked-tools.ts';
-import { packageRoot } from '../../../src/system/package-root.ts';
-import { storageUser } from '../../../src/system/engine-user.ts';
-import { engineUser } from '../../../src/engines/installation/installation.ts';
-import type { HdfsAddress } from '../../../src/backups/vault/hdfs/address.ts';
-import type { S3Address } from '../../../src/backups/vault/s3/address.ts';
-import type { SftpAddress } from '../../../src/backups/vault/sftp/address.ts';
+import { packageRoot } from '../../../src/base/system/package-root.ts';
+import { storageUser } from '../../../src/base/system/engine-user.ts';
+import { engineUser } from '../../../src/base/engines/installation/installation.ts';
+import type { HdfsAddress } from '../../../src/base/vault/hdfs/address.ts';
+import type { S3Address } from '../../../src/base/vault/s3/address.ts';
+import type { SftpAddress } from '../../../src/base/vault/sftp/address.ts';
 import { scratchDirectory } from '../scratch.ts';
 import { accepts } from '../server-process.ts';
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { OwnLag } from '../../../src/agent/operations/copy-pace.ts';
-import { restMs } from '../../../src/moves/core/pipeline/pace.ts';
-import { replicationChannel } from '../../../src/engines/mysql/replication/channel.ts';
+import { restMs } from '../../../src/base/changes/pipeline/pace.ts';
+import { replicationChannel } from '../../../src/base/engines/mysql/replication/channel.ts';
 
 it('a copy of table files rests to keep its limit, and longer while the replica is behind', () => {
   const state = { bytesPerSecond: null, pieceBytes: 100, pieceMs: 60, lag: 0 };

@@ -4,8 +4,8 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { diskAfter, DiskWatch } from '../../../src/agent/disk/disk-watch.ts';
 import { InstanceDisks } from '../../../src/agent/disk/shared-watch.ts';
 import { WriteProbe, type WriteOutcome } from '../../../src/agent/disk/write-probe.ts';
-import type { DiskReport } from '../../../src/core/agent-protocol.ts';
-import { engineUser } from '../../../src/engines/installation/installation.ts';
+import type { DiskReport } from '../../../src/base/core/agent-protocol.ts';
+import { engineUser } from '../../../src/base/engines/installation/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 const mebibyte = 1024 * 1024;

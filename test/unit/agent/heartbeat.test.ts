@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { Heartbeat } from '../../../src/agent/instances/heartbeat.ts';
-import type { EngineBeat } from '../../../src/engines/engine.ts';
+import type { EngineBeat } from '../../../src/base/engines/engine.ts';
 
 type Behaviour = 'answers' | 'is deaf' | 'hangs' | 'refuses' | 'cannot be reached' | 'is full';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { diskMetrics, memoryMetrics, networkMetrics } from '../../../src/agent/monitoring/machine-metrics.ts';
-import { metricsText } from '../../../src/core/metrics.ts';
+import { metricsText } from '../../../src/base/core/metrics.ts';
 
 test('memory has the names of node_exporter, in bytes', () => {
   const text = metricsText(memoryMetrics('MemTotal: 2 kB\nActive(anon):   1 kB\nHugePages_Total:  0\n'));

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import type { Instances } from '../../../src/agent/instances/instances.ts';
 import { defineOperation } from '../../../src/agent/operations/operation.ts';
 import { Operations } from '../../../src/agent/operations/operations.ts';
-import { pause } from '../../../src/core/timing.ts';
+import { pause } from '../../../src/base/core/timing.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 const order = (name: string) => ({ kind: 'work', request: { name } });

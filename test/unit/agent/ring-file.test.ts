@@ -2,7 +2,7 @@ import { open, readdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { RingFile, type TickRange } from '../../../src/agent/series/ring-file.ts';
-import { figures, recordMs } from '../../../src/core/figures.ts';
+import { figures, recordMs } from '../../../src/base/core/figures.ts';
 import { ownDirectory } from '../../support/scratch.ts';
 
 const ticksPerDay = 8640;

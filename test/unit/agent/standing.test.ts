@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { Standing } from '../../../src/agent/instances/standing.ts';
-import type { StandingSample } from '../../../src/engines/engine.ts';
+import type { StandingSample } from '../../../src/base/engines/engine.ts';
 
 const replica: StandingSample = {
   role: {

@@ -8,10 +8,10 @@ import {
   restoreTemporary,
 } from '../../../src/agent/instances/instance-directories.ts';
 import { errorLines } from '../../../src/agent/instances/log-tail.ts';
-import { NonceMemory } from '../../../src/trust/agent/authentication.ts';
-import { instanceId } from '../../../src/core/ids.ts';
-import { engineUser } from '../../../src/engines/installation/installation.ts';
-import { socketDirectory } from '../../../src/system/socket-path.ts';
+import { NonceMemory } from '../../../src/agent/trust/authentication.ts';
+import { instanceId } from '../../../src/base/core/ids.ts';
+import { engineUser } from '../../../src/base/engines/installation/installation.ts';
+import { socketDirectory } from '../../../src/base/system/socket-path.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 describe('delays between restarts', () => {

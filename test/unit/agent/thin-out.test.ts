@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { recordedPart, thinOut } from '../../../src/agent/series/thin-out.ts';
 import type { FoundRecords, RecordedValues } from '../../../src/agent/series/ring-file.ts';
-import type { SeriesRequest } from '../../../src/core/agent-protocol.ts';
+import type { SeriesRequest } from '../../../src/base/core/agent-protocol.ts';
 
 const known = {
   up: { unit: 'count', meaning: '', keeps: 'lowest' },

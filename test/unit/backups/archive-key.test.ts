@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { archiveKey } from '../../../src/backups/catalog/archives.ts';
+import { archiveKey } from '../../../src/features/backups/catalog/archives.ts';
 
 const folder = 'installation_0123456789abcdef/cluster_1714979289_000001/shard_1';
 const keyFor = (name: string): string => archiveKey({ folder, storage: { name } });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { backupForTime } from '../../../src/backups/core/backup-for-time.ts';
+import { backupForTime } from '../../../src/features/backups/core/backup-for-time.ts';
 
 const backup = (hour: number, series: string, error: string | null, storage = 'place') => ({
   takenAt: new Date(Date.UTC(2026, 11, 17, hour)),

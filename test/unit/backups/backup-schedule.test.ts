@@ -1,9 +1,9 @@
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
-import type { ScheduledCluster } from '../../../src/backups/catalog/backups.ts';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { clusterId, jobId } from '../../../src/core/ids.ts';
-import { submitDueBackups, type ScheduleOptions } from '../../../src/backups/manager/schedule.ts';
+import type { ScheduledCluster } from '../../../src/control/catalog/backups/backups.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { clusterId, jobId } from '../../../src/base/core/ids.ts';
+import { submitDueBackups, type ScheduleOptions } from '../../../src/features/backups/manager/schedule.ts';
 
 const due = (id: number): ScheduledCluster => ({
   id: clusterId(id),

@@ -7,7 +7,7 @@ import {
   type ConsistentCut,
   type LoggedStep,
   type ShardTail,
-} from '../../../src/backups/core/consistent-cut.ts';
+} from '../../../src/features/backups/core/consistent-cut.ts';
 
 interface Happened {
   readonly name: string;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { isDailyWindow, latestBeginning } from '../../../src/backups/core/daily-window.ts';
+import { isDailyWindow, latestBeginning } from '../../../src/features/backups/core/daily-window.ts';
 
 describe('a daily window', () => {
   test.each(['01:00:00-02:00:00', '08:00:00-24:00:00', '23:30:00-01:00:00', '24:00:00-01:00:00'])(

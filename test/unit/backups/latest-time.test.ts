@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { latestTime } from '../../../src/backups/core/latest-time.ts';
+import { latestTime } from '../../../src/features/backups/core/latest-time.ts';
 
 const stored = [
   { folder: 'shard_1', until: 30 },

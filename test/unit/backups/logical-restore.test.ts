@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { logicalRestore } from '../../../src/backups/missions/logical/logical-restore.ts';
+import { logicalRestore } from '../../../src/features/backups/missions/logical/logical-restore.ts';
 import { JobStub } from '../../support/fakes/job-stub.ts';
 
 test('a restore that fails before it copies tables reports its error for each of them', async () => {

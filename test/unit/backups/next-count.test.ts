@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nextCount } from '../../../src/backups/agent/table-rows/read-rows.ts';
+import { nextCount } from '../../../src/features/backups/agent/table-rows/read-rows.ts';
 
 test('short rows are soon read in large groups, and long ones one by one', () => {
   expect(nextCount(1, 20)).toBe(10);

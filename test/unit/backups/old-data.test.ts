@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { oldDataName, parseOldDataName } from '../../../src/backups/core/old-data.ts';
+import { oldDataName, parseOldDataName } from '../../../src/features/backups/core/old-data.ts';
 
 test('old data are found by the name that the job has told', () => {
   for (const isEncrypted of [false, true]) {

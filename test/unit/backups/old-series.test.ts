@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { leftBackups } from '../../../src/backups/core/retention.ts';
+import { leftBackups } from '../../../src/base/core/backups/retention.ts';
 
 const now = new Date('2026-12-18T12:00:00Z');
 

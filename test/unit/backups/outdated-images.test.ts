@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hasOutdatedImage } from '../../../src/backups/core/retention.ts';
+import { hasOutdatedImage } from '../../../src/base/core/backups/retention.ts';
 
 const now = new Date('2026-12-18T12:00:00Z');
 const begin = new Date('2026-12-11T12:00:00Z');

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { imagesInUse, type PastMove } from '../../../src/backups/missions/restore/past-shards.ts';
-import { renamingsOn } from '../../../src/backups/missions/restore/settle-moves.ts';
+import type { PastMove } from '../../../src/control/catalog/moves/move-plan.ts';
+import { imagesInUse } from '../../../src/features/backups/missions/restore/past-shards.ts';
+import { renamingsOn } from '../../../src/features/moves/missions/expand-cluster/leftovers.ts';
 
 const table = { database: 'postgres_$$_public', table: 't' };
 const move = (isFinal: boolean): PastMove => ({

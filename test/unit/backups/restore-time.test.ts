@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { restoreTimeText } from '../../../src/backups/core/restore-time.ts';
+import { restoreTimeText } from '../../../src/base/core/backups/restore-time.ts';
 
 const noon = Date.UTC(2026, 1, 28, 12) * 1000;
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { furthest } from '../../../src/catalog/logs/definitions.ts';
-import { restoredLog } from '../../../src/backups/catalog/restored-log.ts';
-import { asFollowed, withShardNumbers } from '../../../src/backups/core/shard-numbers.ts';
-import { shardId } from '../../../src/core/ids.ts';
+import { furthest } from '../../../src/control/catalog/logs/definitions.ts';
+import { restoredLog } from '../../../src/features/backups/catalog/restored-log.ts';
+import { asFollowed, withShardNumbers } from '../../../src/features/backups/core/shard-numbers.ts';
+import { shardId } from '../../../src/base/core/ids.ts';
 
 const shards = new Map([
   [1, shardId(2)],

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { keptImages } from '../../../src/backups/core/retention.ts';
+import { keptImages } from '../../../src/base/core/backups/retention.ts';
 
 const now = new Date('2026-12-17T12:00:00Z');
 const daysAgo = (days: number) => ({ takenAt: new Date(now.getTime() - days * 86_400_000).toISOString() });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { ScheduledCluster } from '../../../src/backups/catalog/backups.ts';
-import { clusterId } from '../../../src/core/ids.ts';
-import { isDue } from '../../../src/backups/manager/schedule.ts';
+import type { ScheduledCluster } from '../../../src/control/catalog/backups/backups.ts';
+import { clusterId } from '../../../src/base/core/ids.ts';
+import { isDue } from '../../../src/features/backups/manager/schedule.ts';
 
 const cluster = (
   backedUpAt: string,

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { TableBackup } from '../../../src/backups/catalog/table-backups.ts';
-import { copyLine } from '../../../src/backups/core/copy-text.ts';
-import { ordinaryTables } from '../../../src/backups/core/ordinary-tables.ts';
-import { clusterId, jobId } from '../../../src/core/ids.ts';
-import { isCopyDue } from '../../../src/backups/manager/daily-copies.ts';
-import { backupEntries } from '../../../src/backups/missions/logical/backup-parameters.ts';
+import type { TableBackup } from '../../../src/control/catalog/backups/table-backups.ts';
+import { copyLine } from '../../../src/features/backups/core/copy-text.ts';
+import { ordinaryTables } from '../../../src/features/backups/core/ordinary-tables.ts';
+import { clusterId, jobId } from '../../../src/base/core/ids.ts';
+import { isCopyDue } from '../../../src/features/backups/manager/daily-copies.ts';
+import { backupEntries } from '../../../src/features/backups/missions/logical/backup-parameters.ts';
 
 /** As COPY reads it back: PostgreSQL's manual, "Text Format". */
 function parsed(line: string): readonly (string | null)[] {

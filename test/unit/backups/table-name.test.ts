@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseTables, tablesText } from '../../../src/backups/core/table-name.ts';
+import { parseTables, tablesText } from '../../../src/base/core/parameters/table-name.ts';
 
 test.each([
   ['shop_$$_public.orders', 'table', { database: 'shop', schema: 'public', table: 'orders' }],

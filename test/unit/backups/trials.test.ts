@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isTrialDue } from '../../../src/backups/manager/trials.ts';
+import { isTrialDue } from '../../../src/features/backups/manager/trials.ts';
 
 const now = new Date('2026-12-17T12:00:00Z');
 const trial = (hoursAgo: number, seconds: number, error = '') => ({

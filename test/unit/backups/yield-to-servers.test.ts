@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { constants, getPriority } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
-import { yieldToServers } from '../../../src/backups/agent/operations/yield-to-servers.ts';
+import { yieldToServers } from '../../../src/features/backups/agent/operations/yield-to-servers.ts';
 
 const gibibyte = 1024 ** 3;
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Layout } from '../../../bench/scale/layout.ts';
 import { answerOf } from '../../../bench/scale/mysql-answers.ts';
-import { readNodeState } from '../../../src/engines/mysql/replication/node-state.ts';
+import { readNodeState } from '../../../src/base/engines/mysql/replication/node-state.ts';
 
 test('a simulated replica answers with every column that the check of a node reads', async () => {
   const layout = new Layout(3);

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { GatheredRead } from '../../../src/catalog/database/gathered-read.ts';
+import { GatheredRead } from '../../../src/control/catalog/database/gathered-read.ts';
 
 const never = new AbortController().signal;
 

@@ -1,11 +1,11 @@
 import { mkdir } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
-import { MetadataCluster, metadataPrimary } from '../../../src/catalog/nodes/metadata-cluster.ts';
-import { storageNodeId } from '../../../src/core/ids.ts';
-import { homeAt, type Home } from '../../../src/manager/home.ts';
-import { storeMetadataNodes } from '../../../src/manager/metadata-nodes.ts';
-import { outsideFile } from '../../../src/manager/outside-file.ts';
-import { readMetadataCredentials, writeMetadataCredentials } from '../../../src/trust/manager/secrets.ts';
+import { MetadataCluster, metadataPrimary } from '../../../src/control/catalog/nodes/metadata-cluster.ts';
+import { storageNodeId } from '../../../src/base/core/ids.ts';
+import { homeAt, type Home } from '../../../src/control/manager/home.ts';
+import { storeMetadataNodes } from '../../../src/control/manager/metadata-nodes.ts';
+import { outsideFile } from '../../../src/control/manager/outside-file.ts';
+import { readMetadataCredentials, writeMetadataCredentials } from '../../../src/control/manager/secrets.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 const { signal } = new AbortController();

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { missions } from '../../../src/manager/job-types.ts';
+import { missions } from '../../../src/main/job-types.ts';
 import { missionCases, testedElsewhere } from '../../chaos/support/mission-cases.ts';
 
 it('a job of every type takes part in the sweep of fault points', () => {

@@ -1,13 +1,5 @@
 import { expect, it } from 'vitest';
-import {
-  circles,
-  crowded,
-  intoClosedLayers,
-  upward,
-  wingFaults,
-  withoutWings,
-  type References,
-} from '../../../scripts/check/reference-rules.ts';
+import { circles, crowded, upward, type References } from '../../../scripts/check/reference-rules.ts';
 
 const references = (files: Readonly<Record<string, readonly string[]>>): References =>
   new Map(Object.entries(files));
@@ -48,42 +40,13 @@ it('allows a folder to use files beside it, and other files to use the folder', 
   expect(circles(files)).toEqual([]);
 });
 
-it('holds the files of a wing to the layers and folders of the house', () => {
+it('orders layers that are subfolders', () => {
   const files = references({
-    'top/a.ts': ['wing/top/a.ts', 'wing/bottom/b.ts'],
-    'wing/top/a.ts': ['top/a.ts'],
-    'wing/bottom/b.ts': ['wing/top/a.ts'],
-    'wing/new/c.ts': [],
+    'base/system/a.ts': ['base/core/b.ts'],
+    'base/core/b.ts': ['base/system/a.ts'],
   });
-  const placed = withoutWings(files, { wing: [] });
-  expect(upward(placed, ['top', 'bottom'])).toEqual([
-    'bottom/b.ts (wing) refers to top/a.ts (wing), which is in a layer above it',
-    'new/c.ts (wing): new is not in the list of layers',
-  ]);
-  expect(circles(placed)).toContain('in top: a.ts → a.ts (wing) → a.ts');
-});
-
-it('lets a wing use only the wings that it names, and have no file outside its layers', () => {
-  const files = references({
-    'east/top/a.ts': ['west/top/b.ts', 'east/top/c.ts', 'top/d.ts'],
-    'west/top/b.ts': ['east/top/c.ts'],
-    'west/loose.ts': [],
-    'top/d.ts': ['east/top/c.ts'],
-  });
-  expect(wingFaults(files, { east: ['west'], west: [] })).toEqual([
-    'west/top/b.ts refers to east/top/c.ts, which is in a wing that west may not use',
-    'west/loose.ts is in no layer of its wing',
-  ]);
-});
-
-it('lets all but the named layers into a closed layer only through its entry', () => {
-  const files = references({
-    'cli/a.ts': ['agent/b.ts'],
-    'manager/a.ts': ['agent/entry.ts', 'agent/b.ts'],
-    'agent/b.ts': ['agent/c.ts'],
-  });
-  expect(intoClosedLayers(files, { agent: { users: ['cli'], entry: 'agent/entry.ts' } })).toEqual([
-    'manager/a.ts refers to agent/b.ts, but may use agent only through agent/entry.ts',
+  expect(upward(files, ['base/system', 'base/core'])).toEqual([
+    'base/core/b.ts refers to base/system/a.ts, which is in a layer above it',
   ]);
 });
 

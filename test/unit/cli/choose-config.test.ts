@@ -3,10 +3,10 @@ import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { FreePorts } from '../../../src/cli/free-port.ts';
-import { chooseConfig as choose, type ChosenByUser } from '../../../src/cli/up/choose-config.ts';
-import { ensureHome, homeAt, type Home } from '../../../src/manager/home.ts';
-import { readHomeConfig, type HomeConfig } from '../../../src/manager/home-config.ts';
+import { FreePorts } from '../../../src/control/cli/free-port.ts';
+import { chooseConfig as choose, type ChosenByUser } from '../../../src/control/cli/up/choose-config.ts';
+import { ensureHome, homeAt, type Home } from '../../../src/control/manager/home.ts';
+import { readHomeConfig, type HomeConfig } from '../../../src/control/manager/home-config.ts';
 
 const hostaddr = '127.0.6.41';
 const user = { hostaddr, port: 26_021, agentPort: 26_022 };

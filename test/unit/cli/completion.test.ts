@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { Command, Option } from 'commander';
 import { describe, expect, test } from 'vitest';
-import { completionScript } from '../../../src/cli/completion.ts';
+import { completionScript } from '../../../src/control/cli/completion.ts';
 
 function sample(): Command {
   const program = new Command('kluster').option('--url <url>', "the manager's URL");

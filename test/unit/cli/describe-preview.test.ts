@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { describePreview } from '../../../src/cli/describe-preview.ts';
+import { describePreview } from '../../../src/control/cli/describe-preview.ts';
 
 it('a dry run is a list of steps, indented by their groups', () => {
   const text = describePreview({

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { managerAddress } from '../../../src/cli/context.ts';
-import { run } from '../../../src/cli/main.ts';
-import { writeHomeConfig } from '../../../src/manager/home-config.ts';
-import { ensureHome, homeAt, type Home } from '../../../src/manager/home.ts';
-import { recordListening, recordThisProcess } from '../../../src/manager/process-file.ts';
+import { managerAddress } from '../../../src/control/cli/context.ts';
+import { run } from '../../../src/main/cli.ts';
+import { writeHomeConfig } from '../../../src/control/manager/home-config.ts';
+import { ensureHome, homeAt, type Home } from '../../../src/control/manager/home.ts';
+import { recordListening, recordThisProcess } from '../../../src/control/manager/process-file.ts';
 import { ownDirectory } from '../../support/scratch.ts';
 
 const at = { hostaddr: '127.0.21.9', port: 35_001 };

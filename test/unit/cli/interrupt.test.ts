@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { run } from '../../../src/cli/main.ts';
-import { lockHome } from '../../../src/cli/up/lock-home.ts';
-import { ensureHome, homeAt } from '../../../src/manager/home.ts';
+import { run } from '../../../src/main/cli.ts';
+import { lockHome } from '../../../src/control/cli/up/lock-home.ts';
+import { ensureHome, homeAt } from '../../../src/control/manager/home.ts';
 
 test('Ctrl-C while a command waits ends it with 130 and the word interrupted', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'kluster-interrupt-'));

@@ -4,10 +4,18 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import Type from 'typebox';
 import { describe, expect, test } from 'vitest';
-import { addJobFlags, flagName, parasFromFlags, type JobCommand } from '../../../src/cli/job-flags.ts';
-import { choice, flag, integer, addressList, text } from '../../../src/core/parameters/fields.ts';
-import { parseParameters } from '../../../src/core/parameters/parse.ts';
-import { createClusterExample, createClusterParas } from '../../../src/missions/create-cluster/parameters.ts';
+import {
+  addJobFlags,
+  flagName,
+  parasFromFlags,
+  type JobCommand,
+} from '../../../src/control/cli/job-flags.ts';
+import { choice, flag, integer, addressList, text } from '../../../src/base/core/parameters/fields.ts';
+import { parseParameters } from '../../../src/base/core/parameters/parse.ts';
+import {
+  createClusterExample,
+  createClusterParas,
+} from '../../../src/control/missions/create-cluster/parameters.ts';
 
 const codes = { invalid: 70_005 };
 

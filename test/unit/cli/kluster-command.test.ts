@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { KlusterCommand } from '../../../src/cli/kluster-command.ts';
+import { KlusterCommand } from '../../../src/control/cli/kluster-command.ts';
 
 test('the rest of a value without quotes is named', () => {
   const program = new KlusterCommand('kluster').exitOverride().configureOutput({ writeErr: () => undefined });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { nextLeader } from '../../../src/cli/up/next-leader.ts';
-import type { MachineVersionsJson, ManagerJson } from '../../../src/core/api/rest-types.ts';
+import { nextLeader } from '../../../src/control/cli/up/next-leader.ts';
+import type { MachineVersionsJson, ManagerJson } from '../../../src/base/core/api/rest-types.ts';
 
 const port = 35_001;
 const manager = (

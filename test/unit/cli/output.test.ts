@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { connectionUrl } from '../../../src/cli/connection-url.ts';
-import { exitCodeOf } from '../../../src/cli/exit.ts';
-import { clientOptions } from '../../../src/cli/sql-client.ts';
-import { formatTable } from '../../../src/cli/table.ts';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
+import { connectionUrl } from '../../../src/control/cli/connection-url.ts';
+import { exitCodeOf } from '../../../src/control/cli/exit.ts';
+import { clientOptions } from '../../../src/control/cli/sql-client.ts';
+import { formatTable } from '../../../src/control/cli/table.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
 
 describe('connection URLs', () => {
   test('carry any user, password and database through a URL parser unchanged', () => {

@@ -17,11 +17,11 @@ test('bin/kluster takes the joined files, unless something was compiled after th
   const { programFile }: { programFile: () => string } = await import(pathToFileURL(module).href);
   const dist = `${pathToFileURL(join(root, 'dist')).href}/`;
 
-  expect(programFile(), 'nothing joined').toBe(`${dist}src/cli/main.js`);
+  expect(programFile(), 'nothing joined').toBe(`${dist}src/main/cli.js`);
   await write('dist/program/kluster.js', 200);
   expect(programFile(), 'an installed package').toBe(`${dist}program/kluster.js`);
   await write('dist/.tsbuildinfo', 100);
   expect(programFile(), 'compiled before').toBe(`${dist}program/kluster.js`);
   await write('dist/.tsbuildinfo', 300);
-  expect(programFile(), 'compiled after').toBe(`${dist}src/cli/main.js`);
+  expect(programFile(), 'compiled after').toBe(`${dist}src/main/cli.js`);
 });

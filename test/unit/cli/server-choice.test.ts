@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { chosen, onlyCluster, wantedServer } from '../../../src/cli/server-access.ts';
-import { clusterId } from '../../../src/core/ids.ts';
-import type { Cluster } from '../../../src/core/model.ts';
+import { chosen, onlyCluster, wantedServer } from '../../../src/control/cli/server-access.ts';
+import { clusterId } from '../../../src/base/core/ids.ts';
+import type { Cluster } from '../../../src/base/core/model.ts';
 
 describe('the server selected on the command line', () => {
   test('is the metadata server, a compute node or a storage node', () => {

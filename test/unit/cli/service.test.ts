@@ -4,7 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { homeOfUnit, serverRoles, unitName, unitText, type Service } from '../../../src/cli/service/units.ts';
+import {
+  homeOfUnit,
+  serverRoles,
+  unitName,
+  unitText,
+  type Service,
+} from '../../../src/control/cli/service/units.ts';
 
 const run = promisify(execFile);
 

@@ -2,9 +2,9 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { packageRoot } from '../../../src/system/package-root.ts';
+import { packageRoot } from '../../../src/base/system/package-root.ts';
 
-const compiled = join(packageRoot(), 'dist', 'src', 'cli', 'small-heap.js');
+const compiled = join(packageRoot(), 'dist', 'src', 'control', 'cli', 'small-heap.js');
 
 /** MiB for young objects in a new process, after it has made many that live for a moment. */
 async function youngMib(before: string): Promise<number> {

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { CliContext } from '../../../src/cli/context.ts';
-import { summary } from '../../../src/cli/up/summary.ts';
-import type { ClusterJson } from '../../../src/core/api/rest-types.ts';
-import { shellWords } from '../../../src/core/shell-words.ts';
-import { defaultHomeDirectory, homeAt } from '../../../src/manager/home.ts';
+import type { CliContext } from '../../../src/control/cli/context.ts';
+import { summary } from '../../../src/control/cli/up/summary.ts';
+import type { ClusterJson } from '../../../src/base/core/api/rest-types.ts';
+import { shellWords } from '../../../src/base/core/shell-words.ts';
+import { defaultHomeDirectory, homeAt } from '../../../src/control/manager/home.ts';
 
 const config = {
   hostaddr: '127.0.0.1',

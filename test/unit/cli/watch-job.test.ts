@@ -1,9 +1,9 @@
 import { Writable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import type { ManagerApi } from '../../../src/cli/manager-api.ts';
-import type { Terminal } from '../../../src/cli/terminal.ts';
-import { watchJob } from '../../../src/cli/watch-job.ts';
-import type { JobEventJson, JobJson, StepJson } from '../../../src/core/api/rest-types.ts';
+import type { ManagerApi } from '../../../src/control/cli/manager-api.ts';
+import type { Terminal } from '../../../src/control/cli/terminal.ts';
+import { watchJob } from '../../../src/control/cli/watch-job.ts';
+import type { JobEventJson, JobJson, StepJson } from '../../../src/base/core/api/rest-types.ts';
 
 class Sink extends Writable {
   text = '';

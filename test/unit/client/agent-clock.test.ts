@@ -1,8 +1,8 @@
 import { createServer, type Server } from 'node:http';
 import { afterEach, describe, expect, it } from 'vitest';
-import { AgentClient } from '../../../src/client/agent.ts';
-import { machineKey } from '../../../src/trust/core/machine-keys.ts';
-import { clockHeaders, verifyRequest } from '../../../src/trust/core/request-signature.ts';
+import { AgentClient } from '../../../src/base/client/agent.ts';
+import { machineKey } from '../../../src/base/core/trust/machine-keys.ts';
+import { clockHeaders, verifyRequest } from '../../../src/base/core/trust/request-signature.ts';
 
 const secret = 'secret-of-this-test';
 const hour = 3_600_000;

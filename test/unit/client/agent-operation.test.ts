@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { runOperation, type OperationHost } from '../../../src/client/agent-operation.ts';
-import type { OperationView } from '../../../src/core/agent-protocol.ts';
-import { pause } from '../../../src/core/timing.ts';
+import { runOperation, type OperationHost } from '../../../src/base/client/agent-operation.ts';
+import type { OperationView } from '../../../src/base/core/agent-protocol.ts';
+import { pause } from '../../../src/base/core/timing.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

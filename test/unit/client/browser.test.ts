@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { expect, it, vi } from 'vitest';
-import { sharedAbort } from '../../../src/core/shared-abort.ts';
+import { sharedAbort } from '../../../src/base/core/shared-abort.ts';
 
 /** All modules that a module imports, directly and indirectly, without type imports. */
 async function importsOf(module: URL, seen: Set<string>): Promise<ReadonlySet<string>> {
@@ -15,7 +15,7 @@ async function importsOf(module: URL, seen: Set<string>): Promise<ReadonlySet<st
 }
 
 it('the published client loads in a browser: nothing in it needs a module of Node', async () => {
-  const loaded = await importsOf(new URL('../../../src/client/index.ts', import.meta.url), new Set());
+  const loaded = await importsOf(new URL('../../../src/base/client/index.ts', import.meta.url), new Set());
   // This package is made for browsers too, and the published file contains it.
   expect([...loaded].filter((name) => !name.startsWith('file:'))).toEqual(['module:eventsource-parser']);
   expect([...loaded].some((name) => name.endsWith('/core/timing.ts'))).toBe(true);

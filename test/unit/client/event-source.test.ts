@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { streamEventsOf } from '../../../src/client/event-source.ts';
+import { streamEventsOf } from '../../../src/base/client/event-source.ts';
 
 async function eventsOf(chunks: readonly Uint8Array[]): Promise<readonly unknown[]> {
   const body = new ReadableStream<Uint8Array>({

@@ -1,7 +1,7 @@
 import { createServer, type RequestListener } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
-import { AgentClient } from '../../../src/client/agent.ts';
-import { ManagerClient } from '../../../src/client/manager.ts';
+import { AgentClient } from '../../../src/base/client/agent.ts';
+import { ManagerClient } from '../../../src/base/client/manager.ts';
 
 /** A server that accepts requests and never answers, like a frozen process. */
 const silentServer = (): Promise<number> => serve(() => undefined);

@@ -2,8 +2,8 @@ import { createServer, type Server } from 'node:http';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterEach, expect, test, vi } from 'vitest';
-import { AgentClient } from '../../../src/client/agent.ts';
-import { ManagerClient } from '../../../src/client/manager.ts';
+import { AgentClient } from '../../../src/base/client/agent.ts';
+import { ManagerClient } from '../../../src/base/client/manager.ts';
 
 let server: Server | undefined;
 

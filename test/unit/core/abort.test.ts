@@ -1,7 +1,7 @@
 import { getEventListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { anyAborted, linkedSignal, withDeadline } from '../../../src/core/abort.ts';
+import { anyAborted, linkedSignal, withDeadline } from '../../../src/base/core/abort.ts';
 
 const never = new Promise<never>(() => undefined);
 

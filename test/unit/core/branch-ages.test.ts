@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { BranchAges } from '../../../src/core/global-transaction.ts';
+import { BranchAges } from '../../../src/base/core/global-transaction.ts';
 
 it('counts since a branch was first seen, and starts again if it was missing meanwhile', () => {
   const ages = new BranchAges();

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { completeSql } from '../../../src/core/complete-sql.ts';
+import { completeSql } from '../../../src/base/core/complete-sql.ts';
 
 const tables = [
   { name: 'orders', columns: ['id', 'item', '"Order Date"'] },

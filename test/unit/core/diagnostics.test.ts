@@ -4,9 +4,9 @@ import {
   entryCleaner,
   timeOf,
   type LogFormat,
-} from '../../../src/core/diagnostics/log-entries.ts';
-import { secretMask } from '../../../src/core/diagnostics/secret-mask.ts';
-import { shownMembers, shownSettings } from '../../../src/core/diagnostics/shown-settings.ts';
+} from '../../../src/base/core/diagnostics/log-entries.ts';
+import { secretMask } from '../../../src/base/core/diagnostics/secret-mask.ts';
+import { shownMembers, shownSettings } from '../../../src/base/core/diagnostics/shown-settings.ts';
 
 const cleaned = (format: LogFormat, text: string, isCut = false): string =>
   entriesOf(text, format, isCut).map(entryCleaner(format)).join('\n');

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { errorText, KlusterError } from '../../../src/core/errors/kluster-error.ts';
+import { errorText, KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
 
 test('the text of an error contains each cause once', () => {
   const system = new Error('ENOENT: no such file or directory');

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseBranchName } from '../../../src/core/global-transaction.ts';
+import { parseBranchName } from '../../../src/base/core/global-transaction.ts';
 
 describe('the name of a branch', () => {
   it('has the compute node and the number in the commit log', () => {

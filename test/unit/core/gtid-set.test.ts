@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { GtidSet } from '../../../src/core/gtid-set.ts';
+import { GtidSet } from '../../../src/base/core/gtid-set.ts';
 
 const uuids = ['11111111-aaaa-bbbb-cccc-000000000001', '22222222-aaaa-bbbb-cccc-000000000002'] as const;
 

@@ -1,13 +1,13 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { judgeCluster, shardHealth, storageHealth } from '../../../src/core/health.ts';
+import { judgeCluster, shardHealth, storageHealth } from '../../../src/base/core/health.ts';
 import type {
   ComputeNodeMapJson,
   KnownClusterJson,
   KnownNodeJson,
   KnownStorageNodeJson,
-} from '../../../src/core/api/topology-json.ts';
-import { outageStates, shardStates } from '../../../src/ha/diagnose/shard-states.ts';
+} from '../../../src/base/core/api/topology-json.ts';
+import { outageStates, shardStates } from '../../../src/control/ha/diagnose/shard-states.ts';
 
 type Standing = NonNullable<KnownStorageNodeJson['standing']>;
 

@@ -5,7 +5,7 @@ import {
   invitationText,
   hasValidProof,
   parseInvitation,
-} from '../../../src/core/api/join-exchange.ts';
+} from '../../../src/base/core/api/join-exchange.ts';
 
 const invitation = { id: 'one', secret: 'a secret of the invitation', urls: ['http://10.0.0.1:35001'] };
 

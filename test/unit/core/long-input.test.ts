@@ -1,12 +1,12 @@
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { backupStorageParas } from '../../../src/backups/missions/backup-storage/parameters.ts';
-import { maskedStatement } from '../../../src/core/masked-statement.ts';
-import { parseParameters } from '../../../src/core/parameters/parse.ts';
-import { looksSecret } from '../../../src/core/parameters/secrecy.ts';
-import { invitationIn } from '../../../src/core/wrapped-invitation.ts';
-import { checkParas } from '../../../src/imports/missions/parameters.ts';
-import { shownParas } from '../../../src/jobs/secrets.ts';
+import { backupStorageParas } from '../../../src/features/backups/missions/backup-storage/parameters.ts';
+import { maskedStatement } from '../../../src/base/core/masked-statement.ts';
+import { parseParameters } from '../../../src/base/core/parameters/parse.ts';
+import { looksSecret } from '../../../src/base/core/parameters/secrecy.ts';
+import { invitationIn } from '../../../src/base/core/wrapped-invitation.ts';
+import { checkParas } from '../../../src/features/imports/missions/parameters.ts';
+import { shownParas } from '../../../src/control/jobs/secrets.ts';
 
 const filled = (part: string, length = 1_000_000): string => part.repeat(length / part.length);
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { maskedStatement } from '../../../src/core/masked-statement.ts';
+import { maskedStatement } from '../../../src/base/core/masked-statement.ts';
 
 test.each([
   ["ALTER ROLE a PASSWORD 'it''s me'", "ALTER ROLE a PASSWORD '…'"],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { metricsText, gauge } from '../../../src/core/metrics.ts';
+import { metricsText, gauge } from '../../../src/base/core/metrics.ts';
 
 test('metrics are written as Prometheus reads them', () => {
   const text = metricsText(

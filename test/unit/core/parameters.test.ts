@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import Type from 'typebox';
 import { describe, expect, it } from 'vitest';
-import type { Json } from '../../../src/core/json.ts';
+import type { Json } from '../../../src/base/core/json.ts';
 import {
   addressList,
   choice,
@@ -9,9 +9,9 @@ import {
   hostAddress,
   integer,
   text,
-} from '../../../src/core/parameters/fields.ts';
-import { normaliseParas, parseParameters } from '../../../src/core/parameters/parse.ts';
-import { shownParas } from '../../../src/jobs/secrets.ts';
+} from '../../../src/base/core/parameters/fields.ts';
+import { normaliseParas, parseParameters } from '../../../src/base/core/parameters/parse.ts';
+import { shownParas } from '../../../src/control/jobs/secrets.ts';
 
 const schema = Type.Object({
   shards: integer({

@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import Type from 'typebox';
 import { expect, test } from 'vitest';
-import { printLine, remark } from '../../../src/cli/terminal.ts';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
-import { maskedStatement } from '../../../src/core/masked-statement.ts';
-import { parseTime } from '../../../src/core/parameters/time.ts';
-import { invitationIn } from '../../../src/core/wrapped-invitation.ts';
-import { parseSourceUrl } from '../../../src/imports/core/source-address.ts';
-import { readJsonFile } from '../../../src/system/json-file.ts';
+import { printLine, remark } from '../../../src/control/cli/terminal.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
+import { maskedStatement } from '../../../src/base/core/masked-statement.ts';
+import { parseTime } from '../../../src/base/core/parameters/time.ts';
+import { invitationIn } from '../../../src/base/core/wrapped-invitation.ts';
+import { parseSourceUrl } from '../../../src/base/core/imports/source-address.ts';
+import { readJsonFile } from '../../../src/base/system/json-file.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 test.each([

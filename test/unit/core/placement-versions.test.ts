@@ -3,8 +3,8 @@ import {
   fittingMachines,
   type VersionedMachine,
   type VersionNeed,
-} from '../../../src/core/placement/versions.ts';
-import { withOneArchitecture } from '../../../src/core/placement/architecture.ts';
+} from '../../../src/base/core/placement/versions.ts';
+import { withOneArchitecture } from '../../../src/base/core/placement/architecture.ts';
 
 /** The version of each machine for a shard of three nodes; `-` if the machine is not used. */
 function chosen(installed: readonly string[], need: VersionNeed = {}): string {

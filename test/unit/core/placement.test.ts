@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { place, type CandidateMachine, type Placement } from '../../../src/core/placement.ts';
+import { place, type CandidateMachine, type Placement } from '../../../src/base/core/placement.ts';
 
 const demand = { memoryMb: 1000, diskMb: 100 };
 

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { isJsonObject, type JsonObject } from '../../../src/core/json.ts';
-import { findChoiceTitle } from '../../../src/core/titles/choices.ts';
-import { jobTypeTitles } from '../../../src/core/titles/job-types.ts';
-import { findParameterTitle, parameterHelp, plainText } from '../../../src/core/titles/plain-words.ts';
-import { immediateJobs, missions } from '../../../src/manager/job-types.ts';
+import { isJsonObject, type JsonObject } from '../../../src/base/core/json.ts';
+import { findChoiceTitle } from '../../../src/base/core/titles/choices.ts';
+import { jobTypeTitles } from '../../../src/base/core/titles/job-types.ts';
+import { findParameterTitle, parameterHelp, plainText } from '../../../src/base/core/titles/plain-words.ts';
+import { immediateJobs, missions } from '../../../src/main/job-types.ts';
 
 const jobTypes = [...missions, ...immediateJobs];
 
@@ -25,16 +25,16 @@ const parameters = jobTypes.flatMap(({ jobType: type, paras }) =>
 const isPlain = (title: readonly string[] | undefined): boolean =>
   title !== undefined && /^[A-Z][^_]*$/.test(title[0] ?? '') && /^[^_]+$/.test(title[1] ?? '');
 
-it('every job type has a title in src/core/titles/job-types.ts', () => {
+it('every job type has a title in src/base/core/titles/job-types.ts', () => {
   expect(jobTypes.map(({ jobType }) => jobType).filter((type) => !isPlain(jobTypeTitles[type]))).toEqual([]);
 });
 
-it('every parameter has a title in src/core/titles/parameters.ts', () => {
+it('every parameter has a title in src/base/core/titles/parameters.ts', () => {
   const untitled = parameters.filter((parameter) => !isPlain(findParameterTitle(parameter)));
   expect(untitled.map(({ type, name }) => `${type}.${name}`)).toEqual([]);
 });
 
-it('every choice has a title in src/core/titles/choices.ts', () => {
+it('every choice has a title in src/base/core/titles/choices.ts', () => {
   const untitled = parameters.flatMap(({ name, choices }) =>
     choices.filter((value) => !isPlain(findChoiceTitle(name, value))).map((value) => `${name}.${value}`),
   );

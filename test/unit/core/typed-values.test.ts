@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { restoreTimeText } from '../../../src/backups/core/restore-time.ts';
-import { parseAddress, parseHostPort } from '../../../src/core/parameters/address.ts';
-import { parseDuration, parseQuantity, parseSize } from '../../../src/core/parameters/quantity.ts';
-import { brokenTimeRule, parseTime, timeRule, zoneHint } from '../../../src/core/parameters/time.ts';
-import { variableValue } from '../../../src/engines/mysql/variables/variable-value.ts';
+import { restoreTimeText } from '../../../src/base/core/backups/restore-time.ts';
+import { parseAddress, parseHostPort } from '../../../src/base/core/parameters/address.ts';
+import { parseDuration, parseQuantity, parseSize } from '../../../src/base/core/parameters/quantity.ts';
+import { brokenTimeRule, parseTime, timeRule, zoneHint } from '../../../src/base/core/parameters/time.ts';
+import { variableValue } from '../../../src/base/engines/mysql/variables/variable-value.ts';
 
 const noon = Date.UTC(2026, 1, 28, 12) * 1000;
 

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { spreadsheetCsv } from '../../../src/core/csv.ts';
-import { savedText } from '../../../src/core/saved-text.ts';
-import { shellWords } from '../../../src/core/shell-words.ts';
+import { spreadsheetCsv } from '../../../src/base/core/csv.ts';
+import { savedText } from '../../../src/base/core/saved-text.ts';
+import { shellWords } from '../../../src/base/core/shell-words.ts';
 
 test('a shell reads quoted names as they are', () => {
   const names = [

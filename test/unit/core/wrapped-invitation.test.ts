@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { invitationIn } from '../../../src/core/wrapped-invitation.ts';
+import { invitationIn } from '../../../src/base/core/wrapped-invitation.ts';
 
 const whole = `kluster-machine-${Buffer.from(JSON.stringify({ key: 'x'.repeat(90) })).toString('base64url')}`;
 

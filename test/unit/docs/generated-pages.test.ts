@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
 import { currentPage, pages } from '../../../scripts/docs/pages.ts';
-import { errorCatalogue } from '../../../src/core/errors/catalogue.ts';
-import { immediateJobs, missions } from '../../../src/manager/job-types.ts';
+import { errorCatalogue } from '../../../src/base/core/errors/catalogue.ts';
+import { immediateJobs, missions } from '../../../src/main/job-types.ts';
 
 const page = (path: string): Promise<string> =>
   readFile(new URL(`../../../${path}`, import.meta.url), 'utf8');

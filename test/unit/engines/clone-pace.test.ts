@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ClonePace } from '../../../src/engines/mysql/clone-pace.ts';
+import { ClonePace } from '../../../src/base/engines/mysql/clone-pace.ts';
 
 const gibibyte = 1024 ** 3;
 

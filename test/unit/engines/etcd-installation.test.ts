@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { anyPeerAddressFlag } from '../../../src/engines/installation/etcd-installation.ts';
+import { anyPeerAddressFlag } from '../../../src/base/engines/installation/etcd-installation.ts';
 
 test.each([
   ['3.5.16', '--experimental-peer-skip-client-san-verification'],

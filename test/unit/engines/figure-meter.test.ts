@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { histogram, metricsText, type Metric } from '../../../src/core/metrics.ts';
-import { extreme, FigureMeter, observations, total } from '../../../src/engines/figure-meter.ts';
+import { histogram, metricsText, type Metric } from '../../../src/base/core/metrics.ts';
+import { extreme, FigureMeter, observations, total } from '../../../src/base/engines/figure-meter.ts';
 
 const metric = (name: string, values: Readonly<Record<string, number>>): Metric => ({
   name,

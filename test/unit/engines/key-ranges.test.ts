@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { within } from '../../../src/engines/mysql/key-ranges.ts';
+import { within } from '../../../src/base/engines/mysql/key-ranges.ts';
 
 it('the rows between two keys are found column by column, with exact numbers', () => {
   const key = [

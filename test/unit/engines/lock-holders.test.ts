@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { mustWait } from '../../../src/engines/mysql/replication/lock-holders.ts';
+import { mustWait } from '../../../src/base/engines/mysql/replication/lock-holders.ts';
 
 test.each([
   // LOCK TABLES … READ blocks a write; a query does not.

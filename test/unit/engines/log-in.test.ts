@@ -1,8 +1,8 @@
 import { createServer, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { withMysql } from '../../../src/engines/mysql/session/connection.ts';
-import { logIn } from '../../../src/engines/mysql/session/log-in.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { logIn } from '../../../src/base/engines/mysql/session/log-in.ts';
 
 const host = '127.0.22.250';
 

@@ -1,7 +1,7 @@
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { logsOnDisk } from '../../../src/engines/mysql/replication/logs-on-disk.ts';
+import { logsOnDisk } from '../../../src/base/engines/mysql/replication/logs-on-disk.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 async function emptyServer() {

@@ -1,12 +1,15 @@
 import { describe, expect, test } from 'vitest';
-import { instanceId } from '../../../src/core/ids.ts';
-import { stopChannel, stopReceiver } from '../../../src/engines/mysql/replication/channel.ts';
-import type { MysqlInstanceSpec } from '../../../src/engines/mysql/spec.ts';
-import { mysqlLayout } from '../../../src/engines/mysql/layout.ts';
-import { mysqlOptionFile, mysqlOptions } from '../../../src/engines/mysql/options.ts';
-import { withFormer, withoutForbidden } from '../../../src/engines/mysql/variables/persisted-variables.ts';
-import { quoteAccount, quoteIdentifier, quoteText } from '../../../src/engines/mysql/session/quote.ts';
-import type { StatementOptions } from '../../../src/engines/sql.ts';
+import { instanceId } from '../../../src/base/core/ids.ts';
+import { stopChannel, stopReceiver } from '../../../src/base/engines/mysql/replication/channel.ts';
+import type { MysqlInstanceSpec } from '../../../src/base/engines/mysql/spec.ts';
+import { mysqlLayout } from '../../../src/base/engines/mysql/layout.ts';
+import { mysqlOptionFile, mysqlOptions } from '../../../src/base/engines/mysql/options.ts';
+import {
+  withFormer,
+  withoutForbidden,
+} from '../../../src/base/engines/mysql/variables/persisted-variables.ts';
+import { quoteAccount, quoteIdentifier, quoteText } from '../../../src/base/engines/mysql/session/quote.ts';
+import type { StatementOptions } from '../../../src/base/engines/sql.ts';
 
 const id = instanceId('node-1');
 const plain: MysqlInstanceSpec = {

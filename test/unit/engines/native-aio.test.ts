@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { AioBudget } from '../../../src/engines/mysql/native-aio.ts';
+import { AioBudget } from '../../../src/base/engines/mysql/native-aio.ts';
 
 const limit = 65_536;
 

@@ -1,19 +1,22 @@
 import { describe, expect, test } from 'vitest';
-import { entryCleaner } from '../../../src/core/diagnostics/log-entries.ts';
-import { shownSettings } from '../../../src/core/diagnostics/shown-settings.ts';
-import { instanceId } from '../../../src/core/ids.ts';
-import { parseParameters } from '../../../src/core/parameters/parse.ts';
-import { pgbouncerConfiguration } from '../../../src/engines/pgbouncer/configuration.ts';
-import { pgbouncerLayout } from '../../../src/engines/pgbouncer/spec.ts';
-import { settingRules } from '../../../src/engines/postgres/setting-rules.ts';
-import { routerConfiguration } from '../../../src/engines/router/configuration.ts';
-import { routerLayout } from '../../../src/engines/router/spec.ts';
-import { serverSettings } from '../../../src/engines/server-settings.ts';
-import { harmfulValues } from '../../../src/engines/setting-rules.ts';
-import { shownParas } from '../../../src/jobs/secrets.ts';
-import { directoryViolations } from '../../../src/missions/machine/directory-rules.ts';
-import { createMachineExample, createMachineParas } from '../../../src/missions/machine/parameters.ts';
-import { setVariable } from '../../../src/missions/set-variable.ts';
+import { entryCleaner } from '../../../src/base/core/diagnostics/log-entries.ts';
+import { shownSettings } from '../../../src/base/core/diagnostics/shown-settings.ts';
+import { instanceId } from '../../../src/base/core/ids.ts';
+import { parseParameters } from '../../../src/base/core/parameters/parse.ts';
+import { pgbouncerConfiguration } from '../../../src/base/engines/pgbouncer/configuration.ts';
+import { pgbouncerLayout } from '../../../src/base/engines/pgbouncer/spec.ts';
+import { settingRules } from '../../../src/base/engines/postgres/setting-rules.ts';
+import { routerConfiguration } from '../../../src/base/engines/router/configuration.ts';
+import { routerLayout } from '../../../src/base/engines/router/spec.ts';
+import { serverSettings } from '../../../src/base/engines/server-settings.ts';
+import { harmfulValues } from '../../../src/base/engines/setting-rules.ts';
+import { shownParas } from '../../../src/control/jobs/secrets.ts';
+import { directoryViolations } from '../../../src/control/missions/machine/directory-rules.ts';
+import {
+  createMachineExample,
+  createMachineParas,
+} from '../../../src/control/missions/machine/parameters.ts';
+import { setVariable } from '../../../src/control/missions/set-variable.ts';
 
 const secret = 'Xq7Lm2Vb9';
 const id = instanceId('node-1');

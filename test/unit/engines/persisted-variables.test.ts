@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { awaitsNothing } from '../../../src/engines/mysql/orderly-end.ts';
+import { awaitsNothing } from '../../../src/base/engines/mysql/orderly-end.ts';
 
 /** A data directory with this persisted value of the variable, or without one. */
 async function dataDirectory(value: string | null): Promise<string> {

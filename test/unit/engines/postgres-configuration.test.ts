@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import { instanceId } from '../../../src/core/ids.ts';
-import type { PostgresInstanceSpec } from '../../../src/engines/postgres/spec.ts';
-import { withFormerLine } from '../../../src/engines/postgres/altered-settings.ts';
+import { instanceId } from '../../../src/base/core/ids.ts';
+import type { PostgresInstanceSpec } from '../../../src/base/engines/postgres/spec.ts';
+import { withFormerLine } from '../../../src/base/engines/postgres/altered-settings.ts';
 import {
   postgresConfiguration,
   postgresHostAccess,
   postgresSettings,
-} from '../../../src/engines/postgres/configuration.ts';
-import { postgresLayout } from '../../../src/engines/postgres/layout.ts';
-import { quoteIdentifier, quoteText } from '../../../src/engines/postgres/quote.ts';
+} from '../../../src/base/engines/postgres/configuration.ts';
+import { postgresLayout } from '../../../src/base/engines/postgres/layout.ts';
+import { quoteIdentifier, quoteText } from '../../../src/base/engines/postgres/quote.ts';
 
 const spec: PostgresInstanceSpec = {
   engine: 'postgres',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { withValues } from '../../../src/core/user-values.ts';
-import { withoutAppliedValues } from '../../../src/engines/quoted-values.ts';
-import { sqlError } from '../../../src/engines/sql-error.ts';
+import { withValues } from '../../../src/base/core/user-values.ts';
+import { withoutAppliedValues } from '../../../src/base/engines/quoted-values.ts';
+import { sqlError } from '../../../src/base/engines/sql-error.ts';
 import { namePrefixes } from '../../support/lifetime/names.ts';
 
 describe('the error of a replica', () => {

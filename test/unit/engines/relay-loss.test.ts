@@ -2,14 +2,14 @@ import { mkdir, truncate, writeFile } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { eventHeader, logEvents } from '../../../src/core/binary-log/log-events.ts';
-import { layoutBelow } from '../../../src/engines/mysql/layout.ts';
-import { persistedValue } from '../../../src/engines/mysql/variables/persisted-variables.ts';
+import { eventHeader, logEvents } from '../../../src/base/core/binary-log/log-events.ts';
+import { layoutBelow } from '../../../src/base/engines/mysql/layout.ts';
+import { persistedValue } from '../../../src/base/engines/mysql/variables/persisted-variables.ts';
 import {
   markRelayLoss,
   parseRelayLoss,
   secureRelayLogs,
-} from '../../../src/engines/mysql/replication/relay-loss.ts';
+} from '../../../src/base/engines/mysql/replication/relay-loss.ts';
 import { ownDirectory } from '../../support/scratch.ts';
 
 async function server(acknowledges: 'ON' | 'OFF') {

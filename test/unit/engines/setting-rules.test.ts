@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { namesOf } from '../../../src/engines/postgres/settings.ts';
-import { serverSettings } from '../../../src/engines/server-settings.ts';
+import { namesOf } from '../../../src/base/engines/postgres/settings.ts';
+import { serverSettings } from '../../../src/base/engines/server-settings.ts';
 
 test.each([
   ['mysql', 'binlog_transaction_compression', 'ON', 'off'],

@@ -1,5 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { freshHeartbeatMs, SourceContact } from '../../../src/engines/mysql/replication/source-contact.ts';
+import {
+  freshHeartbeatMs,
+  SourceContact,
+} from '../../../src/base/engines/mysql/replication/source-contact.ts';
 
 /**
  * The results for a replica that is checked every 400 ms, while it receives a transaction that started at 0.

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { sqlError } from '../../../src/engines/sql-error.ts';
+import { sqlError } from '../../../src/base/engines/sql-error.ts';
 
 const thrown = (properties: object): Error => Object.assign(new Error('as the driver says'), properties);
 

@@ -1,8 +1,8 @@
 import { readFile, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { engineUser } from '../../../src/engines/installation/installation.ts';
-import { TemplateStore } from '../../../src/engines/template.ts';
+import { engineUser } from '../../../src/base/engines/installation/installation.ts';
+import { TemplateStore } from '../../../src/base/engines/template.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 async function countingTemplate(fail: { next: boolean } = { next: false }) {

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { tidyLogText } from '../../../src/engines/mysql/replication/tidy-log-text.ts';
+import { tidyLogText } from '../../../src/base/engines/mysql/replication/tidy-log-text.ts';
 
 const step = (name: string, id: string): string => `XA ${name} X'${id}',X'',1\n/*!*/;\n`;
 const whole = `# at 9\n${step('START', '32')}### @1='a\r\xFF'\n${step('END', '32')}${step('COMMIT', '32')}`;

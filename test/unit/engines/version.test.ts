@@ -4,9 +4,9 @@ import {
   cloneRefusal,
   replicationRefusal,
   versionToRun,
-} from '../../../src/core/versions/mysql-versions.ts';
-import { isAtLeast, matchesVersion, newestOf } from '../../../src/core/versions/version-order.ts';
-import { findVersion } from '../../../src/engines/installation/engine-installation.ts';
+} from '../../../src/base/core/versions/mysql-versions.ts';
+import { isAtLeast, matchesVersion, newestOf } from '../../../src/base/core/versions/version-order.ts';
+import { findVersion } from '../../../src/base/engines/installation/engine-installation.ts';
 
 test('the version is the one after the label, also if the path of the program contains another one', () => {
   const printed = '/opt/mysql-8.0.30/bin/mysqld  Ver 9.7.4-2 for Linux on x86_64 ((Debian))';

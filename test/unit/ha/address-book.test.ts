@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { AddressBook } from '../../../src/ha/watch/address-book.ts';
+import { AddressBook } from '../../../src/control/ha/watch/address-book.ts';
 
 const at = (port: number): { readonly hostaddr: string; readonly port: number } => ({
   hostaddr: '10.0.0.1',

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { CheckQueue } from '../../../src/ha/watch/check-queue.ts';
+import { CheckQueue } from '../../../src/control/ha/watch/check-queue.ts';
 
 const limits = { routine: 2, urgent: 1 };
 

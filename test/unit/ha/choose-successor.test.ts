@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { HaMode } from '../../../src/core/model.ts';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { chooseSuccessor, type Candidates } from '../../../src/ha/act/choose-successor.ts';
-import type { NodeAnswer } from '../../../src/ha/observe/shard-observation.ts';
+import type { HaMode } from '../../../src/base/core/model.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { chooseSuccessor, type Candidates } from '../../../src/control/ha/act/choose-successor.ts';
+import type { NodeAnswer } from '../../../src/control/ha/observe/shard-observation.ts';
 import {
   at,
   following,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Closure } from '../../../src/core/model.ts';
-import { diagnose } from '../../../src/ha/diagnose/diagnose.ts';
+import type { Closure } from '../../../src/base/core/model.ts';
+import { diagnose } from '../../../src/control/ha/diagnose/diagnose.ts';
 import {
   groupMember,
   groupPrimary,

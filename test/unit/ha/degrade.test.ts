@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { diagnose } from '../../../src/ha/diagnose/diagnose.ts';
-import type { Diagnosis, ShardAction } from '../../../src/ha/diagnose/diagnosis.ts';
-import type { ShardState } from '../../../src/ha/diagnose/shard-states.ts';
-import type { NodeAnswer, ShardObservation } from '../../../src/ha/observe/shard-observation.ts';
+import { diagnose } from '../../../src/control/ha/diagnose/diagnose.ts';
+import type { Diagnosis, ShardAction } from '../../../src/control/ha/diagnose/diagnosis.ts';
+import type { ShardState } from '../../../src/control/ha/diagnose/shard-states.ts';
+import type { NodeAnswer, ShardObservation } from '../../../src/control/ha/observe/shard-observation.ts';
 import {
   following,
   node,
@@ -12,7 +12,7 @@ import {
   shard,
   uuid,
 } from '../../support/shards/shard-observations.ts';
-import { isStarved } from '../../../src/ha/observe/evidence.ts';
+import { isStarved } from '../../../src/control/ha/observe/evidence.ts';
 
 const on = { enabled: true, afterSeconds: 25 };
 const alone: NodeAnswer = { ...primary, acknowledgers: 0 };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { diagnose } from '../../../src/ha/diagnose/diagnose.ts';
-import type { NodeAnswer } from '../../../src/ha/observe/shard-observation.ts';
+import { diagnose } from '../../../src/control/ha/diagnose/diagnose.ts';
+import type { NodeAnswer } from '../../../src/control/ha/observe/shard-observation.ts';
 import { checkDiagnosis, type DiagnosisCase } from '../../support/shards/diagnosis-cases.ts';
 import {
   groupMember as member,

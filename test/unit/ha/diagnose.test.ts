@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { clusterId, computeNodeId, instanceId, machineId } from '../../../src/core/ids.ts';
-import type { ComputeNode, HostPort } from '../../../src/core/model.ts';
-import { diagnose } from '../../../src/ha/diagnose/diagnose.ts';
-import type { NodeAnswer } from '../../../src/ha/observe/shard-observation.ts';
+import { clusterId, computeNodeId, instanceId, machineId } from '../../../src/base/core/ids.ts';
+import type { ComputeNode, HostPort } from '../../../src/base/core/model.ts';
+import { diagnose } from '../../../src/control/ha/diagnose/diagnose.ts';
+import type { NodeAnswer } from '../../../src/control/ha/observe/shard-observation.ts';
 import { checkDiagnosis, type DiagnosisCase } from '../../support/shards/diagnosis-cases.ts';
 import {
   at,
@@ -15,7 +15,7 @@ import {
   shard,
   uuid,
 } from '../../support/shards/shard-observations.ts';
-import { isSpoilt } from '../../../src/ha/observe/evidence.ts';
+import { isSpoilt } from '../../../src/control/ha/observe/evidence.ts';
 
 describe('no_rep', () => {
   it.for<DiagnosisCase>([

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import type { DiskReport, InstanceView } from '../../../src/core/agent-protocol.ts';
-import { diagnose } from '../../../src/ha/diagnose/diagnose.ts';
-import type { Diagnosis, ShardAction } from '../../../src/ha/diagnose/diagnosis.ts';
-import type { ShardState } from '../../../src/ha/diagnose/shard-states.ts';
+import type { DiskReport, InstanceView } from '../../../src/base/core/agent-protocol.ts';
+import { diagnose } from '../../../src/control/ha/diagnose/diagnose.ts';
+import type { Diagnosis, ShardAction } from '../../../src/control/ha/diagnose/diagnosis.ts';
+import type { ShardState } from '../../../src/control/ha/diagnose/shard-states.ts';
 import type {
   NodeAnswer,
   NodeObservation,
   ShardObservation,
-} from '../../../src/ha/observe/shard-observation.ts';
+} from '../../../src/control/ha/observe/shard-observation.ts';
 import {
   following,
   instanceView,
@@ -18,7 +18,7 @@ import {
   seen,
   shard,
 } from '../../support/shards/shard-observations.ts';
-import { isStarved } from '../../../src/ha/observe/evidence.ts';
+import { isStarved } from '../../../src/control/ha/observe/evidence.ts';
 
 type State = DiskReport['state'];
 

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import type { DiskReport } from '../../../src/core/agent-protocol.ts';
-import { diagnose } from '../../../src/ha/diagnose/diagnose.ts';
-import type { Diagnosis } from '../../../src/ha/diagnose/diagnosis.ts';
+import type { DiskReport } from '../../../src/base/core/agent-protocol.ts';
+import { diagnose } from '../../../src/control/ha/diagnose/diagnose.ts';
+import type { Diagnosis } from '../../../src/control/ha/diagnose/diagnosis.ts';
 import type {
   NodeAnswer,
   NodeObservation,
   ShardObservation,
-} from '../../../src/ha/observe/shard-observation.ts';
+} from '../../../src/control/ha/observe/shard-observation.ts';
 import {
   groupMember,
   groupPrimary,

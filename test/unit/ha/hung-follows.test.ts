@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { storageNodeId } from '../../../src/core/ids.ts';
-import { deadlineError } from '../../../src/engines/sql-error.ts';
-import { HungFollows } from '../../../src/ha/act/follow.ts';
+import { storageNodeId } from '../../../src/base/core/ids.ts';
+import { deadlineError } from '../../../src/base/engines/sql-error.ts';
+import { HungFollows } from '../../../src/control/ha/act/follow.ts';
 
 const hangs = () => Promise.reject(deadlineError('MySQL 10.0.0.2:57001', 'statement', 10_000));
 const refuses = () => Promise.reject(new Error('not now'));

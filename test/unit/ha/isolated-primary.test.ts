@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { diagnose } from '../../../src/ha/diagnose/diagnose.ts';
-import type { Diagnosis } from '../../../src/ha/diagnose/diagnosis.ts';
-import type { ShardState } from '../../../src/ha/diagnose/shard-states.ts';
-import { isolationPatienceMs } from '../../../src/ha/diagnose/isolated-primary.ts';
-import type { NodeAnswer, ShardObservation } from '../../../src/ha/observe/shard-observation.ts';
+import { diagnose } from '../../../src/control/ha/diagnose/diagnose.ts';
+import type { Diagnosis } from '../../../src/control/ha/diagnose/diagnosis.ts';
+import type { ShardState } from '../../../src/control/ha/diagnose/shard-states.ts';
+import { isolationPatienceMs } from '../../../src/control/ha/diagnose/isolated-primary.ts';
+import type { NodeAnswer, ShardObservation } from '../../../src/control/ha/observe/shard-observation.ts';
 import {
   at,
   following,
@@ -13,7 +13,7 @@ import {
   seen,
   shard,
 } from '../../support/shards/shard-observations.ts';
-import { isIsolated } from '../../../src/ha/observe/evidence.ts';
+import { isIsolated } from '../../../src/control/ha/observe/evidence.ts';
 
 const deaf: NodeAnswer = { ...replica, channel: { ...following, silentMs: 1700 } };
 const refused: NodeAnswer = {

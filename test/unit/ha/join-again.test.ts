@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { SqlSession } from '../../../src/engines/sql.ts';
-import { bootstrapAgain, joinAgain } from '../../../src/ha/act/repair-shard.ts';
+import type { SqlSession } from '../../../src/base/engines/sql.ts';
+import { bootstrapAgain, joinAgain } from '../../../src/control/ha/act/repair-shard.ts';
 
 /** The statements for a server in this state of its group, in order. */
 async function told(

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { EventLoopLimit, nextShare } from '../../../src/ha/watch/load-limit.ts';
+import { EventLoopLimit, nextShare } from '../../../src/control/ha/watch/load-limit.ts';
 
 it('allows fewer parallel checks while the event loop is late, and more afterwards', () => {
   let share = 1;

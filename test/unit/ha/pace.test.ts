@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { InstanceView } from '../../../src/core/agent-protocol.ts';
-import { areWatched } from '../../../src/ha/watch/pace.ts';
+import type { InstanceView } from '../../../src/base/core/agent-protocol.ts';
+import { areWatched } from '../../../src/control/ha/watch/pace.ts';
 import { instanceView, node, standing } from '../../support/shards/shard-observations.ts';
 
 const view: InstanceView = { ...instanceView(1), standing };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { GtidSet } from '../../../src/core/gtid-set.ts';
-import type { Fenced } from '../../../src/ha/act/fence.ts';
-import { safeSuccessor as prove } from '../../../src/ha/act/choose-successor.ts';
+import { GtidSet } from '../../../src/base/core/gtid-set.ts';
+import type { Fenced } from '../../../src/control/ha/act/fence.ts';
+import { safeSuccessor as prove } from '../../../src/control/ha/act/choose-successor.ts';
 import { node, uuid } from '../../support/shards/shard-observations.ts';
 
 const otherUuid = 'aaaaaaaa-71ca-11e1-9e33-c80aa9429562';

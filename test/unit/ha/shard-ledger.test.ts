@@ -1,12 +1,12 @@
 import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
-import { NodeAccess } from '../../../src/catalog/node-access.ts';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { clusterId, shardId } from '../../../src/core/ids.ts';
-import { EngineSqlError } from '../../../src/engines/sql-error.ts';
-import { FailOverLog } from '../../../src/ha/act/fail-over-log.ts';
-import { changeAcknowledgements } from '../../../src/ha/act/set-acknowledgements.ts';
-import type { ShardLedger } from '../../../src/catalog/shard-ledger.ts';
+import { NodeAccess } from '../../../src/control/catalog/node-access.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { clusterId, shardId } from '../../../src/base/core/ids.ts';
+import { EngineSqlError } from '../../../src/base/engines/sql-error.ts';
+import { FailOverLog } from '../../../src/control/ha/act/fail-over-log.ts';
+import { changeAcknowledgements } from '../../../src/control/ha/act/set-acknowledgements.ts';
+import type { ShardLedger } from '../../../src/control/catalog/shard-ledger.ts';
 import { node, shard as observed } from '../../support/shards/shard-observations.ts';
 
 const shard = { ...observed, id: shardId(1), clusterId: clusterId(1) };

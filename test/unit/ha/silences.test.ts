@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { storageNodeId } from '../../../src/core/ids.ts';
-import { Silences } from '../../../src/ha/observe/silences.ts';
+import { storageNodeId } from '../../../src/base/core/ids.ts';
+import { Silences } from '../../../src/control/ha/observe/silences.ts';
 
 const on = (hostaddr: string, id = 1) => ({ id: storageNodeId(id), hostaddr });
 const now = (): number => performance.now();

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import type { InstanceView } from '../../../src/core/agent-protocol.ts';
-import { diagnose } from '../../../src/ha/diagnose/diagnose.ts';
-import type { ShardState } from '../../../src/ha/diagnose/shard-states.ts';
+import type { InstanceView } from '../../../src/base/core/agent-protocol.ts';
+import { diagnose } from '../../../src/control/ha/diagnose/diagnose.ts';
+import type { ShardState } from '../../../src/control/ha/diagnose/shard-states.ts';
 import type {
   AgentReport,
   NodeAnswer,
   NodeObservation,
   ShardObservation,
-} from '../../../src/ha/observe/shard-observation.ts';
+} from '../../../src/control/ha/observe/shard-observation.ts';
 import {
   at,
   following,

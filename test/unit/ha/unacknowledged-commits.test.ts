@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { diagnose } from '../../../src/ha/diagnose/diagnose.ts';
-import type { ShardState } from '../../../src/ha/diagnose/shard-states.ts';
-import type { NodeAnswer, NodeObservation } from '../../../src/ha/observe/shard-observation.ts';
+import { diagnose } from '../../../src/control/ha/diagnose/diagnose.ts';
+import type { ShardState } from '../../../src/control/ha/diagnose/shard-states.ts';
+import type { NodeAnswer, NodeObservation } from '../../../src/control/ha/observe/shard-observation.ts';
 import {
   following,
   instanceView,

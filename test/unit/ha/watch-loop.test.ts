@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pino } from 'pino';
 import { afterEach, expect, it, vi } from 'vitest';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { WatchLoop, type CheckContext, type WatchDuty } from '../../../src/ha/watch/watch-loop.ts';
-import { WatchMetrics } from '../../../src/ha/watch/watch-metrics.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { WatchLoop, type CheckContext, type WatchDuty } from '../../../src/control/ha/watch/watch-loop.ts';
+import { WatchMetrics } from '../../../src/control/ha/watch/watch-metrics.ts';
 
 const onLostLeadership = vi.fn<(error: KlusterError) => void>();
 let loop: WatchLoop<string> | undefined;

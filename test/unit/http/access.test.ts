@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { checkAccess, startRefusal, tokenReader, type Caller } from '../../../src/http/access.ts';
-import { TokenAttempts } from '../../../src/trust/http/token-attempts.ts';
-import { originGuard } from '../../../src/http/origin-guard.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { checkAccess, startRefusal, tokenReader, type Caller } from '../../../src/control/http/access.ts';
+import { TokenAttempts } from '../../../src/control/http/token-attempts.ts';
+import { originGuard } from '../../../src/control/http/origin-guard.ts';
 
 const token = 'correct-horse-battery';
 

@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { answerImmediately } from '../../../src/http/immediate.ts';
-import { defineImmediateJob } from '../../../src/jobs/immediate.ts';
+import { answerImmediately } from '../../../src/control/http/immediate.ts';
+import { defineImmediateJob } from '../../../src/control/jobs/immediate.ts';
 
 test('a query that misses its deadline is reported before clients give up on the manager', async () => {
   vi.useFakeTimers();

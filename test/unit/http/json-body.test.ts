@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { nestsDeeperThan } from '../../../src/core/json-text.ts';
-import { parseJsonBody } from '../../../src/http/json-body.ts';
-import { nearNames } from '../../../src/core/near-names.ts';
+import { nestsDeeperThan } from '../../../src/base/core/json-text.ts';
+import { parseJsonBody } from '../../../src/control/http/json-body.ts';
+import { nearNames } from '../../../src/base/core/near-names.ts';
 
 function depthOf(value: unknown): number {
   if (typeof value !== 'object' || value === null) return 0;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { noChoices, type ImportChoices } from '../../../src/imports/core/findings.ts';
-import { copiedTables, leaveOut } from '../../../src/imports/core/left-out.ts';
-import { placementText, placeTables } from '../../../src/imports/core/placement.ts';
-import type { PlannedTable } from '../../../src/imports/core/plan.ts';
+import { noChoices, type ImportChoices } from '../../../src/features/imports/core/findings.ts';
+import { copiedTables, leaveOut } from '../../../src/features/imports/core/left-out.ts';
+import { placementText, placeTables } from '../../../src/features/imports/core/placement.ts';
+import type { PlannedTable } from '../../../src/features/imports/core/plan.ts';
 
 const mebibyte = 1024 * 1024;
 let lastOid = 16_384;

@@ -5,11 +5,11 @@ import {
   KeyedChanges,
   KeylessChanges,
   type Row,
-} from '../../../src/imports/core/rows/net-changes.ts';
-import { referencedFirst, withReferring } from '../../../src/imports/core/rows/references.ts';
-import { lsnText, parseLsn, Snapshot } from '../../../src/imports/core/rows/snapshot.ts';
-import { WalAges } from '../../../src/imports/core/rows/wal-ages.ts';
-import { pgoutputReader } from '../../../src/imports/engines/postgres/rows/pgoutput.ts';
+} from '../../../src/features/imports/core/rows/net-changes.ts';
+import { referencedFirst, withReferring } from '../../../src/features/imports/core/rows/references.ts';
+import { lsnText, parseLsn, Snapshot } from '../../../src/features/imports/core/rows/snapshot.ts';
+import { WalAges } from '../../../src/features/imports/core/rows/wal-ages.ts';
+import { pgoutputReader } from '../../../src/features/imports/engines/postgres/rows/pgoutput.ts';
 
 describe('a snapshot of the source', () => {
   test('sees the transactions that had ended, also where their ids wrap around', () => {

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
-import { parseParameters } from '../../../src/core/parameters/parse.ts';
-import { parseSourceUrl } from '../../../src/imports/core/source-address.ts';
-import { checkParas, choicesOf, sourceOf } from '../../../src/imports/missions/parameters.ts';
-import { shownParas } from '../../../src/jobs/secrets.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
+import { parseParameters } from '../../../src/base/core/parameters/parse.ts';
+import { parseSourceUrl } from '../../../src/base/core/imports/source-address.ts';
+import { checkParas, choicesOf, sourceOf } from '../../../src/features/imports/missions/parameters.ts';
+import { shownParas } from '../../../src/control/jobs/secrets.ts';
 
 const usual = { hostaddr: 'db.example.com', port: 5432, user: 'owner', database: 'shop', sslmode: 'prefer' };
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { callText } from '../../../src/client/call-text.ts';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import type { JobEvent, JobEventBody } from '../../../src/jobs/job-event.ts';
-import { jobLines } from '../../../src/jobs/job-log.ts';
+import { callText } from '../../../src/base/client/call-text.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import type { JobEvent, JobEventBody } from '../../../src/control/jobs/job-event.ts';
+import { jobLines } from '../../../src/control/jobs/job-log.ts';
 
 const step = (state: 'running' | 'done' | 'failed', attempt: number, reason: string | null = null) =>
   ({ type: 'step', path: 'a/b', title: 'b', state, attempt, reason, progress: 0 }) as const;

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { jobId, type JobId } from '../../../src/core/ids.ts';
-import { backupLock } from '../../../src/backups/core/lock.ts';
-import { LockQueue } from '../../../src/jobs/lock-queue.ts';
+import { jobId, type JobId } from '../../../src/base/core/ids.ts';
+import { backupLock } from '../../../src/base/core/backups/lock.ts';
+import { LockQueue } from '../../../src/control/jobs/lock-queue.ts';
 
 interface ModelJob {
   readonly id: JobId;

@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import Type from 'typebox';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { text } from '../../../src/core/parameters/fields.ts';
-import { faultPointsOf } from '../../../src/jobs/fault-points.ts';
-import type { JobEvent } from '../../../src/jobs/job-event.ts';
-import { EventFeed } from '../../../src/jobs/event-feed.ts';
-import { KeyedMutex } from '../../../src/jobs/keyed-mutex.ts';
-import { plainJson } from '../../../src/jobs/plain-json.ts';
-import { progressOf } from '../../../src/jobs/progress.ts';
-import { maskerOf, secretValues, shownParas, shownRequest } from '../../../src/jobs/secrets.ts';
+import { text } from '../../../src/base/core/parameters/fields.ts';
+import { faultPointsOf } from '../../../src/control/jobs/fault-points.ts';
+import type { JobEvent } from '../../../src/control/jobs/job-event.ts';
+import { EventFeed } from '../../../src/control/jobs/event-feed.ts';
+import { KeyedMutex } from '../../../src/control/jobs/keyed-mutex.ts';
+import { plainJson } from '../../../src/control/jobs/plain-json.ts';
+import { progressOf } from '../../../src/control/jobs/progress.ts';
+import { maskerOf, secretValues, shownParas, shownRequest } from '../../../src/control/jobs/secrets.ts';
 
 describe('plainJson', () => {
   it('returns any JSON value as it is read after a restart', () => {

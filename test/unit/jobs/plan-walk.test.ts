@@ -1,8 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { placePlan, stepsOf, type PlacedNode } from '../../../src/jobs/placed-plan.ts';
-import { SiblingFailed, walkBackward, walkForward } from '../../../src/jobs/plan-walk.ts';
-import { parallel, pointOfNoReturn, serial, type PlanNode, type Step } from '../../../src/jobs/plan.ts';
+import { placePlan, stepsOf, type PlacedNode } from '../../../src/control/jobs/placed-plan.ts';
+import { SiblingFailed, walkBackward, walkForward } from '../../../src/control/jobs/plan-walk.ts';
+import {
+  parallel,
+  pointOfNoReturn,
+  serial,
+  type PlanNode,
+  type Step,
+} from '../../../src/control/jobs/plan.ts';
 
 type Nothing = Record<string, never>;
 

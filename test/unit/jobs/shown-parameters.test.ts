@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { errorText, KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { checkParas } from '../../../src/imports/missions/parameters.ts';
-import { shownParas, shownRequest } from '../../../src/jobs/secrets.ts';
-import { admittedRequest } from '../../../src/jobs/submission.ts';
-import { setClusterVariableParas } from '../../../src/missions/set-cluster-variable/parameters.ts';
+import { errorText, KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { checkParas } from '../../../src/features/imports/missions/parameters.ts';
+import { shownParas, shownRequest } from '../../../src/control/jobs/secrets.ts';
+import { admittedRequest } from '../../../src/control/jobs/submission.ts';
+import { setClusterVariableParas } from '../../../src/control/missions/set-cluster-variable/parameters.ts';
 import { sampleMission } from '../../support/api/http-server.ts';
 
 test.each([

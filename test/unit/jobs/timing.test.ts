@@ -1,19 +1,19 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { withDeadline } from '../../../src/core/abort.ts';
-import { mayPass } from '../../../src/moves/missions/expand-cluster/follower.ts';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { EngineSqlError } from '../../../src/engines/sql-error.ts';
-import { pause, sleep, within } from '../../../src/core/timing.ts';
-import { runBounded } from '../../../src/jobs/deadline.ts';
-import { repeat } from '../../../src/jobs/repeat.ts';
+import { withDeadline } from '../../../src/base/core/abort.ts';
+import { mayPass } from '../../../src/features/moves/missions/expand-cluster/follower.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { EngineSqlError } from '../../../src/base/engines/sql-error.ts';
+import { pause, sleep, within } from '../../../src/base/core/timing.ts';
+import { runBounded } from '../../../src/control/jobs/deadline.ts';
+import { repeat } from '../../../src/control/jobs/repeat.ts';
 import {
   defaultRetry,
   forwardOnlyRetry,
   isPassingFault,
   retryDelayMs,
   undoRetry,
-} from '../../../src/jobs/retry.ts';
+} from '../../../src/control/jobs/retry.ts';
 
 const never = new AbortController().signal;
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { LeaderLease } from '../../../src/leadership/leader-lease.ts';
+import { LeaderLease } from '../../../src/control/leadership/leader-lease.ts';
 
 /** The clock of the manager. It also runs while the process is suspended, unlike the timers. */
 let now: number;

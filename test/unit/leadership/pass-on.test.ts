@@ -1,7 +1,7 @@
 import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { expect, it } from 'vitest';
-import { passOn, type Led } from '../../../src/leadership/pass-on.ts';
+import { passOn, type Led } from '../../../src/control/leadership/pass-on.ts';
 
 const place = (hostaddr: string) => ({ hostaddr, port: 35_001, channelPort: 35_005 });
 

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { LastingProblems } from '../../../src/manager/alarms/alarm-watch.ts';
-import { problemsOf } from '../../../src/manager/alarms/problems.ts';
+import { LastingProblems } from '../../../src/control/manager/alarms/alarm-watch.ts';
+import { problemsOf } from '../../../src/control/manager/alarms/problems.ts';
 import type {
   KnownClusterJson,
   KnownMachineJson,
   KnownNodeJson,
-} from '../../../src/core/api/topology-json.ts';
+} from '../../../src/base/core/api/topology-json.ts';
 
 const machine = (hostaddr: string, status: KnownMachineJson['status']): KnownMachineJson => ({
   hostaddr,

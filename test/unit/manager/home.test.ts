@@ -9,23 +9,23 @@ import {
   ensureHome,
   homeAt,
   type Home,
-} from '../../../src/manager/home.ts';
+} from '../../../src/control/manager/home.ts';
 import {
   managerUrl,
   readHomeConfig,
   writeHomeConfig,
   type HomeConfig,
-} from '../../../src/manager/home-config.ts';
-import { endProcess, readLiveProcess, recordThisProcess } from '../../../src/manager/process-file.ts';
-import { identityOf, isAlive, type ProcessIdentity } from '../../../src/system/process-identity.ts';
+} from '../../../src/control/manager/home-config.ts';
+import { endProcess, readLiveProcess, recordThisProcess } from '../../../src/control/manager/process-file.ts';
+import { identityOf, isAlive, type ProcessIdentity } from '../../../src/base/system/process-identity.ts';
 import {
   catalogKey,
   installationSecret,
   isManagersHome,
   readMetadataCredentials,
   storeMachineKeys,
-} from '../../../src/trust/manager/secrets.ts';
-import { machineKeys } from '../../../src/trust/core/machine-keys.ts';
+} from '../../../src/control/manager/secrets.ts';
+import { machineKeys } from '../../../src/base/core/trust/machine-keys.ts';
 
 let directory: string;
 let home: Home;

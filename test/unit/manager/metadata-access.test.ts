@@ -1,14 +1,14 @@
 import { pino } from 'pino';
 import { expect, it, onTestFinished } from 'vitest';
-import { InstallationAuthority } from '../../../src/trust/catalog/installation-authority.ts';
-import { KnownServers } from '../../../src/trust/catalog/known-servers.ts';
-import { MachineSecret } from '../../../src/trust/catalog/machine-secret.ts';
-import { MetadataCluster } from '../../../src/catalog/nodes/metadata-cluster.ts';
-import type { OutsideRecord } from '../../../src/catalog/outside-record.ts';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { homeAt } from '../../../src/manager/home.ts';
-import { MetadataAccess } from '../../../src/manager/metadata/metadata-access.ts';
-import { Peers } from '../../../src/manager/peers.ts';
+import { InstallationAuthority } from '../../../src/control/catalog/trust/installation-authority.ts';
+import { KnownServers } from '../../../src/control/catalog/trust/known-servers.ts';
+import { MachineSecret } from '../../../src/control/catalog/trust/machine-secret.ts';
+import { MetadataCluster } from '../../../src/control/catalog/nodes/metadata-cluster.ts';
+import type { OutsideRecord } from '../../../src/control/catalog/outside-record.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { homeAt } from '../../../src/control/manager/home.ts';
+import { MetadataAccess } from '../../../src/control/manager/metadata/metadata-access.ts';
+import { Peers } from '../../../src/control/manager/peers.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 const secret = 'the secret of an installation';
@@ -34,6 +34,7 @@ it('follows the shared records once a second, however often it is asked to', asy
     store,
   });
   const access = new MetadataAccess({
+    agentFeatures: [],
     home,
     config,
     secret,

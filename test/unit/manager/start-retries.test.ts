@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
-import { withStartRetries } from '../../../src/manager/start-retries.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { withStartRetries } from '../../../src/control/manager/start-retries.ts';
 
 const logger = pino({ level: 'silent' });
 

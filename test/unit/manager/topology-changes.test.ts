@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { replayTopology } from '../../../src/core/api/replay-topology.ts';
+import { replayTopology } from '../../../src/base/core/api/replay-topology.ts';
 import type {
   KnownClusterJson,
   KnownNodeJson,
   KnownStorageNodeJson,
-} from '../../../src/core/api/topology-json.ts';
-import { changedClusters, topologyChanges } from '../../../src/manager/events/topology-changes.ts';
+} from '../../../src/base/core/api/topology-json.ts';
+import { changedClusters, topologyChanges } from '../../../src/control/manager/events/topology-changes.ts';
 
 const known = (port: number): KnownNodeJson => ({
   hostaddr: '10.0.0.1',

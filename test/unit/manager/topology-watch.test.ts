@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pino } from 'pino';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { EventBodyJson } from '../../../src/core/api/event-json.ts';
-import type { KnownMachineJson } from '../../../src/core/api/topology-json.ts';
-import { TopologyWatch } from '../../../src/manager/events/topology-watch.ts';
+import type { EventBodyJson } from '../../../src/base/core/api/event-json.ts';
+import type { KnownMachineJson } from '../../../src/base/core/api/topology-json.ts';
+import { TopologyWatch } from '../../../src/control/manager/events/topology-watch.ts';
 
 const machine = (status: KnownMachineJson['status']): KnownMachineJson => ({
   hostaddr: '10.0.0.1',

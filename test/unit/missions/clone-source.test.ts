@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { leastDelayed } from '../../../src/missions/nodes/clone-source.ts';
+import { leastDelayed } from '../../../src/control/missions/nodes/clone-source.ts';
 
 function chosen(delays: readonly number[], negligibleDelay?: number): number | undefined {
   const replicas = delays.map((delay, index) => ({ delay, index }));

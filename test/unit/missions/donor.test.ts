@@ -1,11 +1,11 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { NodeAccess } from '../../../src/catalog/node-access.ts';
-import { clusterId, instanceName, machineId, shardId, storageNodeId } from '../../../src/core/ids.ts';
-import type { HostPort, StorageNode } from '../../../src/core/model.ts';
-import type { SqlSession } from '../../../src/engines/sql.ts';
-import { chooseDonor } from '../../../src/missions/nodes/clone-source.ts';
-import type { ShardNow } from '../../../src/missions/nodes/shard-now.ts';
+import { NodeAccess } from '../../../src/control/catalog/node-access.ts';
+import { clusterId, instanceName, machineId, shardId, storageNodeId } from '../../../src/base/core/ids.ts';
+import type { HostPort, StorageNode } from '../../../src/base/core/model.ts';
+import type { SqlSession } from '../../../src/base/engines/sql.ts';
+import { chooseDonor } from '../../../src/control/missions/nodes/clone-source.ts';
+import type { ShardNow } from '../../../src/control/missions/nodes/shard-now.ts';
 
 const hostaddr = '127.0.0.1';
 const { signal } = new AbortController();

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { longestGap } from '../../../src/missions/failover-drill/drill-writes.ts';
+import { longestGap } from '../../../src/control/missions/failover-drill/drill-writes.ts';
 
 const writes = (...times: readonly number[]) => times.map((at, id) => ({ id, at }));
 

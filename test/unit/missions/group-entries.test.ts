@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { groupEntries } from '../../../src/missions/clusters/shard-replication.ts';
+import { groupEntries } from '../../../src/control/missions/clusters/shard-replication.ts';
 
 describe('a group during its creation', () => {
   it('is founded by the first member, and joined by the others', () => {

@@ -1,19 +1,23 @@
 import { describe, expect, it } from 'vitest';
-import { sizeWithoutRestart } from '../../../src/engines/mysql/variables/buffer-pool.ts';
+import { sizeWithoutRestart } from '../../../src/base/engines/mysql/variables/buffer-pool.ts';
 import {
   clusterSettings,
   sizeMemo,
   type ClusterSettings,
-} from '../../../src/missions/clusters/cluster-settings.ts';
-import { nodeSizing } from '../../../src/missions/placing/sizing.ts';
-import { openFilesReasons } from '../../../src/missions/resize-cluster/checks.ts';
-import { decideCompute, decideStorage, type Goal } from '../../../src/missions/resize-cluster/decide.ts';
+} from '../../../src/control/missions/clusters/cluster-settings.ts';
+import { nodeSizing } from '../../../src/control/missions/placing/sizing.ts';
+import { openFilesReasons } from '../../../src/control/missions/resize-cluster/checks.ts';
+import {
+  decideCompute,
+  decideStorage,
+  type Goal,
+} from '../../../src/control/missions/resize-cluster/decide.ts';
 import {
   aspectsOf,
   settingsAfter,
   type ResizeClusterParas,
-} from '../../../src/missions/resize-cluster/parameters.ts';
-import { asResize } from '../../../src/missions/set-cluster-variable/as-resize.ts';
+} from '../../../src/control/missions/resize-cluster/parameters.ts';
+import { asResize } from '../../../src/control/missions/set-cluster-variable/as-resize.ts';
 
 const mb = 2 ** 20;
 const created: ClusterSettings = {

@@ -1,10 +1,10 @@
 import Type from 'typebox';
 import { describe, expect, test } from 'vitest';
-import { isJsonObject, type Json, type JsonObject } from '../../../src/core/json.ts';
-import { withIds, type NamedCluster } from '../../../src/core/parameters/names.ts';
-import { parseParameters } from '../../../src/core/parameters/parse.ts';
-import { shownParas } from '../../../src/jobs/secrets.ts';
-import { immediateJobs, missions } from '../../../src/manager/job-types.ts';
+import { isJsonObject, type Json, type JsonObject } from '../../../src/base/core/json.ts';
+import { withIds, type NamedCluster } from '../../../src/base/core/parameters/names.ts';
+import { parseParameters } from '../../../src/base/core/parameters/parse.ts';
+import { shownParas } from '../../../src/control/jobs/secrets.ts';
+import { immediateJobs, missions } from '../../../src/main/job-types.ts';
 
 /** Each kind of parameter is recognised by its name and description, so a new one that lacks its parser fails here. */
 

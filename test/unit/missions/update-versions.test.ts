@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { refusedIn } from '../../../src/engines/mysql/upgrade-obstacles.ts';
-import { chooseMysql, choosePostgres } from '../../../src/missions/update-cluster/choose-versions.ts';
+import { refusedIn } from '../../../src/base/engines/mysql/upgrade-obstacles.ts';
+import { chooseMysql, choosePostgres } from '../../../src/control/missions/update-cluster/choose-versions.ts';
 
 /** Each is the running version, followed by the installed ones. */
 const servers = (...all: readonly string[]) =>

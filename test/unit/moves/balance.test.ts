@@ -1,6 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { planBalance, planEmptying, type BalancePlan, type Load } from '../../../src/moves/core/balance.ts';
+import {
+  planBalance,
+  planEmptying,
+  type BalancePlan,
+  type Load,
+} from '../../../src/features/moves/core/balance.ts';
 
 const load = (name: string, shard: number, weight: number, isMovable = true): Load => ({
   name,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { mostBytes, smallPieces } from '../../../src/moves/core/pipeline/batch-size.ts';
+import { mostBytes, smallPieces } from '../../../src/base/changes/pipeline/batch-size.ts';
 
 it('rows are divided into pieces that fit into a transaction, and a very long row is alone', () => {
   const rows = [0.1, 0.4, 0.4, 0.4, 1.5, 0, 0].map((share, id) => ({

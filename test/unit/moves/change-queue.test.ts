@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { ChangeQueue, gtidOf, type WantedChanges } from '../../../src/moves/core/binary-log/change-queue.ts';
-import { changedKeys, type FollowedTable } from '../../../src/moves/core/binary-log/changed-keys.ts';
-import { eventHeader, type LogEvent } from '../../../src/core/binary-log/log-events.ts';
-import { GtidSet } from '../../../src/core/gtid-set.ts';
+import { ChangeQueue, gtidOf, type WantedChanges } from '../../../src/base/changes/rows/change-queue.ts';
+import { changedKeys, type FollowedTable } from '../../../src/base/changes/rows/changed-keys.ts';
+import { eventHeader, type LogEvent } from '../../../src/base/core/binary-log/log-events.ts';
+import { GtidSet } from '../../../src/base/core/gtid-set.ts';
 
 /** Written by MySQL 9.7.4; see `log-reader.test.ts`. */
 const log = readFileSync(join(import.meta.dirname, '../../support/fixtures/binary-logs/binlog.000001'));

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { columnTypes } from '../../../src/moves/core/binary-log/column-form.ts';
-import { columnText } from '../../../src/moves/core/binary-log/column-text.ts';
+import { columnTypes } from '../../../src/base/changes/rows/column-form.ts';
+import { columnText } from '../../../src/base/changes/rows/column-text.ts';
 
 test.each([
   ['d81f9c1be2e08964bf9f24b15f0e4901', 'd81f9c1b-e2e0-8964-bf9f-24b15f0e4901'],

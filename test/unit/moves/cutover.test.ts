@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isDue } from '../../../src/moves/missions/expand-cluster/cutover.ts';
+import { isDue } from '../../../src/control/missions/clusters/cutover.ts';
 
 test.each([
   ['automatic', '12:00', true],

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { mayDefine, replaces } from '../../../src/moves/core/binary-log/definitions.ts';
+import { mayDefine, replaces } from '../../../src/base/changes/rows/definitions.ts';
 
 const orders = { database: 'shop_$$_public', table: 'orders' };
 

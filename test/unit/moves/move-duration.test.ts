@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { estimateMove } from '../../../src/moves/core/move-duration.ts';
+import { estimateMove } from '../../../src/features/moves/core/move-duration.ts';
 
 const gibibyte = 1024 ** 3;
 

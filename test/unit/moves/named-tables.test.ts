@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { parseParameters } from '../../../src/core/parameters/parse.ts';
-import type { ShardedTable } from '../../../src/engines/postgres/sharded-tables.ts';
-import { namedTables } from '../../../src/moves/missions/expand-cluster/named-tables.ts';
-import { expandParas } from '../../../src/moves/missions/expand-cluster/parameters.ts';
-import { parsePairs } from '../../../src/moves/missions/repartition/table-pairs.ts';
+import { parseParameters } from '../../../src/base/core/parameters/parse.ts';
+import type { ShardedTable } from '../../../src/base/engines/postgres/sharded-tables.ts';
+import { namedTables } from '../../../src/features/moves/missions/expand-cluster/named-tables.ts';
+import { expandParas } from '../../../src/features/moves/missions/expand-cluster/parameters.ts';
+import { parsePairs } from '../../../src/features/moves/missions/repartition/table-pairs.ts';
 
 const known = (
   [

@@ -1,13 +1,13 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { firstDifferences } from '../../../src/moves/core/pipeline/compare.ts';
-import { copyRows, type RowSource, type RowTarget } from '../../../src/moves/core/pipeline/copy.ts';
+import { firstDifferences } from '../../../src/base/changes/pipeline/compare.ts';
+import { copyRows, type RowSource, type RowTarget } from '../../../src/base/changes/pipeline/copy.ts';
 import {
   Follower,
   type ChangeSource,
   type ChangeTarget,
   type Read,
-} from '../../../src/moves/core/pipeline/follow.ts';
+} from '../../../src/base/changes/pipeline/follow.ts';
 
 const { signal } = new AbortController();
 const numbers = (first: number, last: number): readonly number[] =>

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { IndexedTable } from '../../../src/engines/postgres/indexes.ts';
-import { staleTables } from '../../../src/moves/queries/index-work.ts';
+import type { IndexedTable } from '../../../src/base/engines/postgres/indexes.ts';
+import { staleTables } from '../../../src/features/indexes/queries/index-work.ts';
 
 /** The table as a compute node sees it. */
 const seen = (states: Readonly<Record<string, string>>): readonly IndexedTable[] => [

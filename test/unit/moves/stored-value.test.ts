@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { columnTypes } from '../../../src/moves/core/binary-log/column-form.ts';
-import { storedText, type StoredType } from '../../../src/moves/core/binary-log/stored-value.ts';
+import { columnTypes } from '../../../src/base/changes/rows/column-form.ts';
+import { storedText, type StoredType } from '../../../src/base/changes/rows/stored-value.ts';
 
 const arrayOf = (element: StoredType): StoredType => ({ element, delimiter: ',' });
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { TableUse } from '../../../src/moves/engines/mysql/table-use.ts';
-import type { ShardedTable } from '../../../src/engines/postgres/sharded-tables.ts';
-import { groupsOf, loadsOf } from '../../../src/moves/missions/rebalance/plan-moves.ts';
-import { separationNotes } from '../../../src/moves/queries/moving-units.ts';
-import { candidatesOf } from '../../../src/moves/queries/tables-to-move.ts';
+import type { TableUse } from '../../../src/base/engines/mysql/table-use.ts';
+import type { ShardedTable } from '../../../src/base/engines/postgres/sharded-tables.ts';
+import { groupsOf, loadsOf } from '../../../src/features/moves/missions/rebalance/plan-moves.ts';
+import { separationNotes } from '../../../src/control/queries/tables/moving-units.ts';
+import { candidatesOf } from '../../../src/control/queries/tables/tables-to-move.ts';
 
 const database = 'shop_$$_public';
 

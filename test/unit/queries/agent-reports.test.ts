@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { expect, it, onTestFinished } from 'vitest';
-import { AgentClients } from '../../../src/client/agent.ts';
-import type { AgentPlace } from '../../../src/core/model.ts';
-import { agentReports } from '../../../src/queries/agent-reports.ts';
+import { AgentClients } from '../../../src/base/client/agent.ts';
+import type { AgentPlace } from '../../../src/base/core/model.ts';
+import { agentReports } from '../../../src/control/queries/agent-reports.ts';
 
 /** In ms; longer than the deadline for machines that are known to be offline. */
 const slowMs = 500;

@@ -1,6 +1,6 @@
-import { instanceId, jobId } from '../../../src/core/ids.ts';
-import type { NodeStatus, StorageNode } from '../../../src/core/model.ts';
-import type { NodeAnswer } from '../../../src/ha/observe/shard-observation.ts';
+import { instanceId, jobId } from '../../../src/base/core/ids.ts';
+import type { NodeStatus, StorageNode } from '../../../src/base/core/model.ts';
+import type { NodeAnswer } from '../../../src/control/ha/observe/shard-observation.ts';
 import type {
   AgentFacts,
   CatalogFacts,
@@ -8,7 +8,7 @@ import type {
   CompFacts,
   Facts,
   ShardFacts,
-} from '../../../src/queries/doctor/facts.ts';
+} from '../../../src/control/queries/doctor/facts.ts';
 import { healthyFacts } from './healthy-facts.ts';
 
 export const withCatalog = (changes: Partial<CatalogFacts>): Facts => ({

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import type { TableUse } from '../../../src/moves/engines/mysql/table-use.ts';
-import type { ShardedTable } from '../../../src/engines/postgres/sharded-tables.ts';
-import { shardId } from '../../../src/core/ids.ts';
-import { combineTables } from '../../../src/queries/cluster-tables.ts';
+import type { TableUse } from '../../../src/base/engines/mysql/table-use.ts';
+import type { ShardedTable } from '../../../src/base/engines/postgres/sharded-tables.ts';
+import { shardId } from '../../../src/base/core/ids.ts';
+import { combineTables } from '../../../src/control/queries/tables/cluster-tables.ts';
 
 const database = 'shop_$$_public';
 

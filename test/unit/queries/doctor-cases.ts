@@ -1,5 +1,5 @@
-import { jobId } from '../../../src/core/ids.ts';
-import type { Facts } from '../../../src/queries/doctor/facts.ts';
+import { jobId } from '../../../src/base/core/ids.ts';
+import type { Facts } from '../../../src/control/queries/doctor/facts.ts';
 import {
   catalog,
   cut,
@@ -235,9 +235,7 @@ export const cases: readonly DoctorCase[] = [
     'lock_left',
     'cluster:7',
   ],
-  ['old tables that nobody needs', withCatalog({ waysBack: [] }), 'old_tables_kept', 'cluster 7 shard_1'],
   ['no DDL', withCatalog({ blockedShards: [blockedShard] }), 'ddl_blocked', 'cluster 7 shard_1'],
-  ['a lost way back', withCatalog({ lostWaysBack: [jobId(12)] }), 'way_back_lost', 'job 12'],
   [
     'a node that was never finished',
     withNode(1, status('creating')),

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { compare } from '../../../src/queries/doctor/compare.ts';
-import { finding, type Finding } from '../../../src/queries/doctor/findings.ts';
-import { settledCheck } from '../../../src/queries/doctor/doctor.ts';
+import { compare } from '../../../src/control/queries/doctor/compare.ts';
+import { finding, type Finding } from '../../../src/control/queries/doctor/findings.ts';
+import { settledCheck } from '../../../src/control/queries/doctor/doctor.ts';
 import {
   catalog,
   job,
@@ -14,7 +14,6 @@ import {
   withInstances,
   withNode,
 } from './changed-facts.ts';
-import { archiveCases } from './doctor-archive-cases.ts';
 import { certificateCases } from './doctor-certificate-cases.ts';
 import { cases } from './doctor-cases.ts';
 import { healthyFacts, view } from './healthy-facts.ts';
@@ -24,7 +23,7 @@ describe('the doctor', () => {
     expect(compare(healthyFacts)).toEqual({ findings: [], notices: [], unseen: [] });
   });
 
-  it.each([...cases, ...archiveCases, ...certificateCases])('names %s', (_case, facts, what, where) => {
+  it.each([...cases, ...certificateCases])('names %s', (_case, facts, what, where) => {
     const { findings } = compare(facts);
     expect(findings.map((found) => [found.what, found.where])).toEqual([[what, where]]);
     expect(findings[0]?.why).not.toBe('');

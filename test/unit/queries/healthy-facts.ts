@@ -1,16 +1,15 @@
-import type { InstanceView } from '../../../src/core/agent-protocol.ts';
+import type { InstanceView } from '../../../src/base/core/agent-protocol.ts';
 import {
   clusterId,
   computeNodeId,
   instanceId,
-  jobId,
   machineId,
   shardId,
   storageNodeId,
-} from '../../../src/core/ids.ts';
-import type { ComputeNode, HostPort, Machine, StorageNode } from '../../../src/core/model.ts';
-import type { NodeAnswer } from '../../../src/ha/observe/shard-observation.ts';
-import type { CompFacts, Facts, ShardFacts } from '../../../src/queries/doctor/facts.ts';
+} from '../../../src/base/core/ids.ts';
+import type { ComputeNode, HostPort, Machine, StorageNode } from '../../../src/base/core/model.ts';
+import type { NodeAnswer } from '../../../src/control/ha/observe/shard-observation.ts';
+import type { CompFacts, Facts, ShardFacts } from '../../../src/control/queries/doctor/facts.ts';
 
 const uuid = 'aaaaaaaa-0000-4000-8000-000000000001';
 const hosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
@@ -204,10 +203,7 @@ export const healthyFacts: Facts = {
     jobs: [],
     jobDifferences: [],
     deadLocks: [],
-    lostWaysBack: [],
     blockedShards: [],
-    troubledImports: [],
-    waysBack: [jobId(11)],
   },
   agents: hosts.map((hostaddr, index) => ({
     hostaddr,
@@ -222,8 +218,6 @@ export const healthyFacts: Facts = {
   })),
   shards: [shard],
   comps: [compFacts],
-  failingArchives: [],
-  damagedBackups: [],
   certificateProblems: [],
   troubles: [],
 };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { schemaOf } from '../../../src/queries/list-definitions.ts';
+import { schemaOf } from '../../../src/control/queries/list-definitions.ts';
 
 test.each([
   ['shop', '"$user", public', 'shop'],

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { ManagerJson, MetadataNodeJson } from '../../../src/core/api/rest-types.ts';
-import { mayFail } from '../../../src/queries/managers-now.ts';
+import type { ManagerJson, MetadataNodeJson } from '../../../src/base/core/api/rest-types.ts';
+import { mayFail } from '../../../src/control/queries/managers-now.ts';
 
 /** `+` is up, `-` is down, `?` is frozen. */
 const managers = (states: string): ManagerJson[] =>

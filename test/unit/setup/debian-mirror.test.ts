@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { debianMirror } from '../../../src/setup/debian-mirror.ts';
+import { debianMirror } from '../../../src/control/setup/debian-mirror.ts';
 
 const list = (text: string) => ({ name: '/etc/apt/sources.list', text });
 const sources = (text: string) => ({ name: '/etc/apt/sources.list.d/debian.sources', text });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { firstError } from '../../../src/setup/run-program.ts';
+import { firstError } from '../../../src/control/setup/run-program.ts';
 
 test.each([
   [

@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs';
 import { chmod, mkdir, readdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { findEachMysql } from '../../../src/engines/installation/installation.ts';
-import { installMysql } from '../../../src/setup/mysql.ts';
-import { registerMysql, removeMysql } from '../../../src/setup/mysql-versions.ts';
+import { findEachMysql } from '../../../src/base/engines/installation/installation.ts';
+import { installMysql } from '../../../src/control/setup/mysql.ts';
+import { registerMysql, removeMysql } from '../../../src/control/setup/mysql-versions.ts';
 import { ownDirectory } from '../../support/scratch.ts';
 
 let engines: string;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { newestOffered } from '../../../src/setup/host-packages.ts';
+import { newestOffered } from '../../../src/control/setup/host-packages.ts';
 
 test('the newest server that the extension supports is selected', () => {
   expect(

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { clusterId } from '../../../src/core/ids.ts';
-import { problemsOfPairs } from '../../../src/manager/alarms/problems.ts';
-import { pairText } from '../../../src/standby/cli/pair-text.ts';
-import { pairStatus } from '../../../src/standby/core/pair-status.ts';
-import type { FollowingSeen, Side } from '../../../src/standby/core/side.ts';
+import { clusterId } from '../../../src/base/core/ids.ts';
+import { pairText } from '../../../src/control/cli/pair-text.ts';
+import { pairStatus } from '../../../src/base/core/pairs/pair-status.ts';
+import type { FollowingSeen, Side } from '../../../src/base/core/pairs/side.ts';
+import { problemsOfPairs } from '../../../src/features/standby/manager/alarms.ts';
 
 const now = Date.parse('2026-03-01T12:00:00Z');
 

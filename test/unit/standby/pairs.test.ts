@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { idKindOf } from '../../../src/core/parameters/references.ts';
-import { missions } from '../../../src/manager/job-types.ts';
-import { channelKeyOf, newChannelKey } from '../../../src/standby/core/channel-key.ts';
-import { invitationText, invited, parseInvitation } from '../../../src/standby/core/invitation.ts';
-import type { ClusterView } from '../../../src/standby/core/side.ts';
-import { followRefusal, mismatches } from '../../../src/standby/core/suitability.ts';
-import { pairNeeds } from '../../../src/standby/missions/pair/other-jobs.ts';
+import { idKindOf } from '../../../src/base/core/parameters/references.ts';
+import { missions } from '../../../src/main/job-types.ts';
+import { channelKeyOf, newChannelKey } from '../../../src/base/core/pairs/channel-key.ts';
+import { invitationText, invited, parseInvitation } from '../../../src/features/standby/core/invitation.ts';
+import type { ClusterView } from '../../../src/base/core/pairs/side.ts';
+import { followRefusal, mismatches } from '../../../src/base/core/pairs/suitability.ts';
+import { pairNeeds } from '../../../src/features/standby/missions/pair/other-jobs.ts';
 
 const view = (mysql: readonly (string | null)[], postgres: string): ClusterView => ({
   cluster: 1,

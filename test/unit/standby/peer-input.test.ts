@@ -1,12 +1,12 @@
 import Type from 'typebox';
 import Value from 'typebox/value';
 import { describe, expect, it } from 'vitest';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
-import { clusterId } from '../../../src/core/ids.ts';
-import { pairLine, pairText } from '../../../src/standby/cli/pair-text.ts';
-import { pairStatus } from '../../../src/standby/core/pair-status.ts';
-import { definePeerCall, peerThrough, type CallReply } from '../../../src/standby/core/peer.ts';
-import { SideView, type FollowingSeen, type Side } from '../../../src/standby/core/side.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
+import { clusterId } from '../../../src/base/core/ids.ts';
+import { pairLine, pairText } from '../../../src/control/cli/pair-text.ts';
+import { pairStatus } from '../../../src/base/core/pairs/pair-status.ts';
+import { definePeerCall, peerThrough, type CallReply } from '../../../src/base/core/pairs/peer.ts';
+import { SideView, type FollowingSeen, type Side } from '../../../src/base/core/pairs/side.ts';
 
 /** The other site is trusted with one cluster. What it says must not harm the rest of the installation. */
 

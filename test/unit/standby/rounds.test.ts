@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { GtidSet } from '../../../src/core/gtid-set.ts';
-import { Backlog } from '../../../src/standby/core/follow/backlog.ts';
-import { Clocks } from '../../../src/standby/core/follow/clocks.ts';
-import { decidedIn, isEmpty, nextStep } from '../../../src/standby/core/follow/cut.ts';
-import type { Branch, Item, Spooled } from '../../../src/standby/core/follow/items.ts';
-import { chooseRound } from '../../../src/standby/core/follow/round.ts';
-import { positionAfter } from '../../../src/standby/core/metadata-log.ts';
+import { GtidSet } from '../../../src/base/core/gtid-set.ts';
+import { Backlog } from '../../../src/features/standby/core/follow/backlog.ts';
+import { Clocks } from '../../../src/features/standby/core/follow/clocks.ts';
+import { decidedIn, isEmpty, nextStep } from '../../../src/features/standby/core/follow/cut.ts';
+import type { Branch, Item, Spooled } from '../../../src/features/standby/core/follow/items.ts';
+import { chooseRound } from '../../../src/features/standby/core/follow/round.ts';
+import { positionAfter } from '../../../src/features/standby/core/metadata-log.ts';
 
 const source = '00000000-0000-0000-0000-000000000001';
 const margin = 10_000;

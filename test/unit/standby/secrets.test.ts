@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { withoutSecretForms } from '../../../src/core/diagnostics/secret-forms.ts';
-import { errorText } from '../../../src/core/errors/kluster-error.ts';
-import type { Json } from '../../../src/core/json.ts';
-import { sqlError } from '../../../src/engines/sql-error.ts';
-import { shownRequest } from '../../../src/jobs/secrets.ts';
-import { Misfit } from '../../../src/standby/agent/follow/steps.ts';
-import { newChannelKey } from '../../../src/standby/core/channel-key.ts';
-import { invitationText, invited } from '../../../src/standby/core/invitation.ts';
-import { createParas } from '../../../src/standby/missions/create/prepare.ts';
+import { withoutSecretForms } from '../../../src/base/core/diagnostics/secret-forms.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
+import type { Json } from '../../../src/base/core/json.ts';
+import { sqlError } from '../../../src/base/engines/sql-error.ts';
+import { shownRequest } from '../../../src/control/jobs/secrets.ts';
+import { Misfit } from '../../../src/features/standby/agent/follow/steps.ts';
+import { newChannelKey } from '../../../src/base/core/pairs/channel-key.ts';
+import { invitationText, invited } from '../../../src/features/standby/core/invitation.ts';
+import { createParas } from '../../../src/features/standby/missions/create/prepare.ts';
 
 const invitation = invitationText({
   pair: invited,

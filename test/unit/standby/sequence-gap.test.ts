@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
-import { positionAfter, SequenceSpans } from '../../../src/standby/core/metadata-log.ts';
-import { positionAfterGap, type SequenceDefinition } from '../../../src/standby/core/sequence-gap.ts';
+import { positionAfter, SequenceSpans } from '../../../src/features/standby/core/metadata-log.ts';
+import {
+  positionAfterGap,
+  type SequenceDefinition,
+} from '../../../src/features/standby/core/sequence-gap.ts';
 
 const up: SequenceDefinition = { id: 's', start: 1n, increment: 1n, minimum: 1n, maximum: 2n ** 63n - 1n };
 const down: SequenceDefinition = { id: 's', start: -1n, increment: -5n, minimum: -(2n ** 63n), maximum: -1n };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { shardId } from '../../../src/core/ids.ts';
-import { shardWork } from '../../../src/standby/core/shard-work.ts';
-import type { Side } from '../../../src/standby/core/side.ts';
+import { shardId } from '../../../src/base/core/ids.ts';
+import { shardWork } from '../../../src/features/standby/core/shard-work.ts';
+import type { Side } from '../../../src/base/core/pairs/side.ts';
 
 interface Case {
   readonly role?: Side['role'];

@@ -2,8 +2,8 @@ import { mkdtemp, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { frameKinds, SpoolDamaged } from '../../../src/standby/agent/follow/frames.ts';
-import { Spool } from '../../../src/standby/agent/follow/spool.ts';
+import { frameKinds, SpoolDamaged } from '../../../src/features/standby/agent/follow/frames.ts';
+import { Spool } from '../../../src/features/standby/agent/follow/spool.ts';
 
 const head = { id: 'a', begunAt: 1, before: '', format: '' };
 

@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { packageRoot } from '../../../src/system/package-root.ts';
+import { packageRoot } from '../../../src/base/system/package-root.ts';
 
 /** Files run in parallel, so their installations must not use the same addresses. */
 it.for(['integration', 'long'])('every file in test/%s has a network of its own', async (folder) => {

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { immediateJobs, missions } from '../../../src/manager/job-types.ts';
+import { immediateJobs, missions } from '../../../src/main/job-types.ts';
 import { tours } from '../../support/tours/all-tours.ts';
 
 it('every registered job type has a stage in test/support/tours', () => {

@@ -5,8 +5,8 @@ import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { boundLog, type LogBounds } from '../../../src/system/bounded-log.ts';
-import { engineUser } from '../../../src/engines/installation/installation.ts';
+import { boundLog, type LogBounds } from '../../../src/base/system/bounded-log.ts';
+import { engineUser } from '../../../src/base/engines/installation/installation.ts';
 import { diskDirectory } from '../../support/scratch.ts';
 
 const user = await engineUser();
@@ -66,7 +66,7 @@ test('a log with continuous writes is shortened without losing a line', async ()
 test('a kill during the shortening of a log loses no line', async () => {
   const log = await logOnDisk();
   const writer = await startWriter(log);
-  const module = pathToFileURL(resolve('dist/src/system/bounded-log.js')).href;
+  const module = pathToFileURL(resolve('dist/src/base/system/bounded-log.js')).href;
   const program = `const { boundLog } = await import(${JSON.stringify(module)});
     process.stdout.write('begins');
     for (;;) await boundLog(process.argv[1], ${JSON.stringify(user)}, ${JSON.stringify(bounds)});`;

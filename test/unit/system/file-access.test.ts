@@ -15,20 +15,20 @@ const harmless = new Set(
  * the path. All other code must use the first four files.
  */
 const allowed: Readonly<Record<string, string>> = {
-  'system/held-directory.ts': 'holds directories open, follows no link of another user',
-  'system/plain-file.ts': 'works at entries of held directories',
-  'system/file-tree.ts': 'works at entries of held directories',
-  'system/replace-file.ts': 'works at entries of held directories',
-  'moves/engines/mysql/table-files.ts': 'works at entries of held directories',
-  'engines/template.ts': "the agent's own directory of templates",
-  'system/file-lock.ts': "the agent's own state directory, and the home",
-  'system/process-identity.ts': '/proc',
-  'system/low-priority.ts': '/proc',
-  'engines/mysql/native-aio.ts': '/proc',
-  'system/read-watch.ts': '/proc',
-  'engines/installation/private-prefix.ts': 'an installed engine',
-  'engines/installation/postgres-extension.ts': 'an installed engine',
-  'trust/agent/read-keys.ts': 'the keys of the machine',
+  'base/system/held-directory.ts': 'holds directories open, follows no link of another user',
+  'base/system/plain-file.ts': 'works at entries of held directories',
+  'base/system/file-tree.ts': 'works at entries of held directories',
+  'base/system/replace-file.ts': 'works at entries of held directories',
+  'base/engines/mysql/table-files.ts': 'works at entries of held directories',
+  'base/engines/template.ts': "the agent's own directory of templates",
+  'base/system/file-lock.ts': "the agent's own state directory, and the home",
+  'base/system/process-identity.ts': '/proc',
+  'base/system/low-priority.ts': '/proc',
+  'base/engines/mysql/native-aio.ts': '/proc',
+  'base/system/read-watch.ts': '/proc',
+  'base/engines/installation/private-prefix.ts': 'an installed engine',
+  'base/engines/installation/postgres-extension.ts': 'an installed engine',
+  'agent/trust/read-keys.ts': 'the keys of the machine',
   'agent/epoch-guard.ts': "the agent's own state directory",
   'agent/instance-record.ts': "the agent's own state directory",
   'agent/instances/instances.ts': "the agent's own state directory",
@@ -36,12 +36,12 @@ const allowed: Readonly<Record<string, string>> = {
   'agent/machine-load.ts': '/proc',
   'agent/monitoring/machine-metrics.ts': '/proc',
   'agent/operations/operations.ts': "the agent's own state directory",
-  'backups/agent/operations/image-process.ts': 'a held directory, by its path in /proc',
+  'features/backups/agent/operations/image-process.ts': 'a held directory, by its path in /proc',
   'agent/disk/write-probe.ts': '/proc',
   'agent/series/ring-file.ts': "the agent's own state directory",
   'agent/series/server-figures.ts': '/proc',
-  'system/json-file.ts': 'the home',
-  'system/package-version.ts': 'the installed package',
+  'base/system/json-file.ts': 'the home',
+  'base/system/package-version.ts': 'the installed package',
   'agent/cgroup/files.ts': '/sys/fs/cgroup',
 };
 
@@ -57,7 +57,7 @@ function pathFunctions(file: string): readonly string[] {
 
 test('only the listed source files open, change or give away files by path', async () => {
   const files = (await readdir('src', { recursive: true })).filter((file) =>
-    /^((backups|moves|trust)\/)?(agent|engines|system)\/.*\.ts$/.test(file),
+    /^(base\/|features\/(backups|moves)\/)?(agent|changes|engines|system)\/.*\.ts$/.test(file),
   );
   const found = files.filter((file) => pathFunctions(file).length > 0);
   expect(found.toSorted()).toEqual(Object.keys(allowed).toSorted());

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { sleep } from '../../../src/core/timing.ts';
-import { startPeriodic } from '../../../src/system/periodic.ts';
+import { sleep } from '../../../src/base/core/timing.ts';
+import { startPeriodic } from '../../../src/base/system/periodic.ts';
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));
 afterEach(() => void vi.useRealTimers());

@@ -4,15 +4,15 @@ import { readdir, writeFile } from 'node:fs/promises';
 import { constants, getPriority } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { lockFile } from '../../../src/system/file-lock.ts';
-import { lowerPriority } from '../../../src/system/low-priority.ts';
+import { lockFile } from '../../../src/base/system/file-lock.ts';
+import { lowerPriority } from '../../../src/base/system/low-priority.ts';
 import {
   findByArgument,
   identityOf,
   isAlive,
   parseProcessStatus,
   sendSignal,
-} from '../../../src/system/process-identity.ts';
+} from '../../../src/base/system/process-identity.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 test('a command name with spaces and parentheses does not shift the fields', () => {

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
-import { ReadWatch } from '../../../src/system/read-watch.ts';
+import { ReadWatch } from '../../../src/base/system/read-watch.ts';
 
 test('the idle time of a process grows until it reads again', async () => {
   const child = spawn('cat');

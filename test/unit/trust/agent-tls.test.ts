@@ -2,12 +2,12 @@ import { createServer as createHttpServer, type RequestListener } from 'node:htt
 import { createServer as createTcpServer, type Server } from 'node:net';
 import { createSecureContext, TLSSocket } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import { TlsServer } from '../../../src/trust/system/tls-server.ts';
-import { AgentClient } from '../../../src/client/agent.ts';
-import { agentTls, tlsKeyOf } from '../../../src/trust/core/agent-tls.ts';
-import { instanceId } from '../../../src/core/ids.ts';
-import { machineKey } from '../../../src/trust/core/machine-keys.ts';
-import { clockHeaders, verifyRequest } from '../../../src/trust/core/request-signature.ts';
+import { TlsServer } from '../../../src/base/system/tls-server.ts';
+import { AgentClient } from '../../../src/base/client/agent.ts';
+import { agentTls, tlsKeyOf } from '../../../src/base/core/trust/agent-tls.ts';
+import { instanceId } from '../../../src/base/core/ids.ts';
+import { machineKey } from '../../../src/base/core/trust/machine-keys.ts';
+import { clockHeaders, verifyRequest } from '../../../src/base/core/trust/request-signature.ts';
 
 const hostaddr = '127.0.21.3';
 const secret = 'secret-of-this-test';

@@ -11,7 +11,7 @@ import {
   knownAuthorities,
   nextAuthority,
   prepareAuthority,
-} from '../../../src/trust/leadership/authority-change.ts';
+} from '../../../src/control/leadership/authority-change.ts';
 import {
   certificateFiles,
   ensureAuthority,
@@ -19,8 +19,8 @@ import {
   managerIdentity,
   storeAuthority,
   type Authority,
-} from '../../../src/trust/leadership/certificates.ts';
-import { Channel } from '../../../src/leadership/channel.ts';
+} from '../../../src/control/leadership/certificates.ts';
+import { Channel } from '../../../src/control/leadership/channel.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 const port = 35_005;

@@ -3,14 +3,14 @@ import { createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { InstallationAuthority } from '../../../src/trust/catalog/installation-authority.ts';
+import { InstallationAuthority } from '../../../src/control/catalog/trust/installation-authority.ts';
 import {
   authorityCertificate,
   authorityKey,
   serverCertificate,
   type ServerAuthority,
-} from '../../../src/trust/core/server-certificates.ts';
-import { outsideFile } from '../../../src/manager/outside-file.ts';
+} from '../../../src/base/core/trust/server-certificates.ts';
+import { outsideFile } from '../../../src/control/manager/outside-file.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 const secret = 'the secret of an installation';

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { KlusterError } from '../../../src/core/errors/kluster-error.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
 import {
   isMachineKeys,
   machineKeys,
   machineKeysText,
   parseMachineKeys,
-} from '../../../src/trust/core/machine-keys.ts';
-import { resealed } from '../../../src/trust/core/reseal.ts';
-import { seal, unseal } from '../../../src/trust/core/seal.ts';
+} from '../../../src/base/core/trust/machine-keys.ts';
+import { resealed } from '../../../src/base/core/trust/reseal.ts';
+import { seal, unseal } from '../../../src/base/core/trust/seal.ts';
 
 const secret = 'the secret of one installation';
 

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { MachineSecret } from '../../../src/trust/catalog/machine-secret.ts';
-import { machineKeys } from '../../../src/trust/core/machine-keys.ts';
-import { outsideFile } from '../../../src/manager/outside-file.ts';
+import { MachineSecret } from '../../../src/control/catalog/trust/machine-secret.ts';
+import { machineKeys } from '../../../src/base/core/trust/machine-keys.ts';
+import { outsideFile } from '../../../src/control/manager/outside-file.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 const first = 'the first secret of an installation';

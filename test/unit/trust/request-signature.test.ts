@@ -9,7 +9,7 @@ import {
   signRequest,
   timestampHeader,
   verifyRequest,
-} from '../../../src/trust/core/request-signature.ts';
+} from '../../../src/base/core/trust/request-signature.ts';
 
 const secret = 'secret-of-this-test';
 const request = { method: 'PUT', path: '/v1/instances/a', target: '10.0.0.1:35002', body: '{"a":1}' };

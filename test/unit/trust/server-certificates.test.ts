@@ -11,7 +11,7 @@ import {
   serverCertificate,
   serverName,
   type ServerAuthority,
-} from '../../../src/trust/core/server-certificates.ts';
+} from '../../../src/base/core/trust/server-certificates.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 const authorityOf = async (secret: string): Promise<ServerAuthority> => {

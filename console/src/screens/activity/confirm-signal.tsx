@@ -1,6 +1,6 @@
 import { AlertDialog } from '@base-ui/react/alert-dialog';
 import { useMutation } from '@tanstack/react-query';
-import { originOf } from '../../../../src/core/activity/activity-text.ts';
+import { originOf } from '../../../../src/features/activity/core/activity-text.ts';
 import { client } from '../../data/client.ts';
 import { useWords } from '../../data/settings.tsx';
 import { Problem } from '../../parts/notices.tsx';

@@ -1,5 +1,5 @@
-import type { LockWaitJson } from '../../../../src/client/index.ts';
-import { originOf } from '../../../../src/core/activity/activity-text.ts';
+import type { LockWaitJson } from '../../../../src/base/client/index.ts';
+import { originOf } from '../../../../src/features/activity/core/activity-text.ts';
 import { useWords } from '../../data/settings.tsx';
 import { Mark } from '../../parts/mark.tsx';
 import { SessionQuery, SessionState, SignalButtons, type SessionsView } from './session-parts.tsx';

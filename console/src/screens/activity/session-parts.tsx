@@ -1,5 +1,5 @@
-import type { ActorJson, ClusterSessionJson, SessionSignal } from '../../../../src/client/index.ts';
-import { stateAge } from '../../../../src/core/activity/activity-text.ts';
+import type { ActorJson, ClusterSessionJson, SessionSignal } from '../../../../src/base/client/index.ts';
+import { stateAge } from '../../../../src/features/activity/core/activity-text.ts';
 import { inOrder } from '../../data/activity.ts';
 import { useWords } from '../../data/settings.tsx';
 

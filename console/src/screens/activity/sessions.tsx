@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import type { ClusterSessionJson } from '../../../../src/client/index.ts';
-import { isIdle, ownerText } from '../../../../src/core/activity/activity-text.ts';
+import type { ClusterSessionJson } from '../../../../src/base/client/index.ts';
+import { isIdle, ownerText } from '../../../../src/features/activity/core/activity-text.ts';
 import { sessionsQuery } from '../../data/activity.ts';
 import { useWords } from '../../data/settings.tsx';
 import { Mark } from '../../parts/mark.tsx';

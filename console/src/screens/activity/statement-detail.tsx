@@ -1,6 +1,10 @@
 import { useQuery } from '@tanstack/react-query';
-import type { StatementDetailJson, StatementJson, StatementOrder } from '../../../../src/client/index.ts';
-import { statementOrders } from '../../../../src/core/activity/statement-query.ts';
+import type {
+  StatementDetailJson,
+  StatementJson,
+  StatementOrder,
+} from '../../../../src/base/client/index.ts';
+import { statementOrders } from '../../../../src/base/core/api/statement-query.ts';
 import { inOrder, statementQuery, type Period } from '../../data/activity.ts';
 import { useSettings, useWords } from '../../data/settings.tsx';
 import { valueText } from '../../parts/chart-scale.ts';

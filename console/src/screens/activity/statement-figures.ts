@@ -1,5 +1,5 @@
-import type { StatementJson, StatementOrder } from '../../../../src/client/index.ts';
-import { millisecondsText } from '../../../../src/core/activity/activity-text.ts';
+import type { StatementJson, StatementOrder } from '../../../../src/base/client/index.ts';
+import { millisecondsText } from '../../../../src/features/activity/core/activity-text.ts';
 import type { Language } from '../../data/settings.tsx';
 import { valueText } from '../../parts/chart-scale.ts';
 

@@ -1,8 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { getRouteApi, Link } from '@tanstack/react-router';
 import { useCallback, useEffect, useState } from 'react';
-import type { StatementJson, StatementOrder } from '../../../../src/client/index.ts';
-import { statementOrders } from '../../../../src/core/activity/statement-query.ts';
+import type { StatementJson, StatementOrder } from '../../../../src/base/client/index.ts';
+import { statementOrders } from '../../../../src/base/core/api/statement-query.ts';
 import {
   inOrder,
   periods,

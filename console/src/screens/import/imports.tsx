@@ -1,8 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import type { ReactNode } from 'react';
-import type { ImportPhase, ImportStatus } from '../../../../src/imports/core/import-status.ts';
-import { sizeText } from '../../../../src/core/size-text.ts';
+import type { ImportPhase, ImportStatus } from '../../../../src/base/core/imports/import-status.ts';
+import { sizeText } from '../../../../src/base/core/size-text.ts';
 import { importsQuery } from '../../data/imports.ts';
 import { jobTypesQuery } from '../../data/queries.ts';
 import { useWords } from '../../data/settings.tsx';

@@ -1,4 +1,4 @@
-import type { PairStatus } from '../../../../src/client/index.ts';
+import type { PairStatus } from '../../../../src/base/client/index.ts';
 import type { Action } from '../../parts/action-button.tsx';
 import type { Words } from '../../words/en.ts';
 

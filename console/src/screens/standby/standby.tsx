@@ -1,7 +1,7 @@
 import { useMutation, useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
-import type { PairStatus } from '../../../../src/client/index.ts';
-import { sizeText } from '../../../../src/core/size-text.ts';
+import type { PairStatus } from '../../../../src/base/client/index.ts';
+import { sizeText } from '../../../../src/base/core/size-text.ts';
 import { client } from '../../data/client.ts';
 import { pairQuery } from '../../data/pairs.ts';
 import { useWords } from '../../data/settings.tsx';

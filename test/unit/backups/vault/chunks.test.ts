@@ -4,10 +4,14 @@ import { open, readFile, writeFile, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { ChunkReader } from '../../../../src/backups/vault/image/chunk-reader.ts';
-import { checksumOf, chunkBytes, newChecksumKey } from '../../../../src/backups/vault/image/format.ts';
-import { ChunkWriter } from '../../../../src/backups/vault/image/chunk-writer.ts';
-import { alignedBuffers, withDirectAccess } from '../../../../src/backups/vault/direct-io.ts';
+import { ChunkReader } from '../../../../src/features/backups/vault/image/chunk-reader.ts';
+import {
+  checksumOf,
+  chunkBytes,
+  newChecksumKey,
+} from '../../../../src/features/backups/vault/image/format.ts';
+import { ChunkWriter } from '../../../../src/features/backups/vault/image/chunk-writer.ts';
+import { alignedBuffers, withDirectAccess } from '../../../../src/base/vault/direct-io.ts';
 import { diskDirectory } from '../../../support/scratch.ts';
 
 /** More than the memory of a reader and of a writer, with a short last chunk. */

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
-import type { BackupDescription } from '../../../../src/backups/core/description.ts';
-import { findDescriptions, putDescription } from '../../../../src/backups/vault/descriptions.ts';
-import { lockKey } from '../../../../src/backups/vault/key-lock.ts';
+import type { BackupDescription } from '../../../../src/base/core/backups/description.ts';
+import { findDescriptions, putDescription } from '../../../../src/features/backups/vault/descriptions.ts';
+import { lockKey } from '../../../../src/base/core/backups/key-lock.ts';
 import { MemoryVault } from '../../../support/vaults/memory-vault.ts';
 
 const signal = new AbortController().signal;

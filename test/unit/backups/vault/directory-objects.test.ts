@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { openVault } from '../../../../src/backups/vault/open-vault.ts';
+import { openVault } from '../../../../src/features/backups/vault/open-vault.ts';
 import { ownDirectory } from '../../../support/scratch.ts';
 
 const signal = AbortSignal.timeout(60_000);

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { unwrap, wrap } from '../../../../src/backups/vault/envelope.ts';
+import { unwrap, wrap } from '../../../../src/features/backups/vault/envelope.ts';
 
 const key = randomBytes(32);
 const name = 'packs/1';

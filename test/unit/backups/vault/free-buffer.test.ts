@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { freeBuffer } from '../../../../src/backups/vault/free-buffer.ts';
+import { freeBuffer } from '../../../../src/base/vault/free-buffer.ts';
 
 const mebibyte = 1024 * 1024;
 

@@ -4,18 +4,22 @@ import { mkdir, open, readFile, rename, stat, writeFile } from 'node:fs/promises
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { EarlyPass, markAsUnwritten } from '../../../../src/backups/vault/image/early-pass.ts';
-import { chunkBytes, packBytes, type ImageFiles } from '../../../../src/backups/vault/image/format.ts';
+import { EarlyPass, markAsUnwritten } from '../../../../src/features/backups/vault/image/early-pass.ts';
+import {
+  chunkBytes,
+  packBytes,
+  type ImageFiles,
+} from '../../../../src/features/backups/vault/image/format.ts';
 import {
   ImageStore,
   type ImagePlace,
   type StoredImage,
-} from '../../../../src/backups/vault/image/image-store.ts';
-import { fetchImage, type FetchOrder } from '../../../../src/backups/vault/image/fetch-image.ts';
-import { PackWriter } from '../../../../src/backups/vault/image/pack-writer.ts';
-import { storeImage } from '../../../../src/backups/vault/image/store-image.ts';
-import { openVault } from '../../../../src/backups/vault/open-vault.ts';
-import { RepeatingVault } from '../../../../src/backups/vault/repeating-vault.ts';
+} from '../../../../src/features/backups/vault/image/image-store.ts';
+import { fetchImage, type FetchOrder } from '../../../../src/features/backups/vault/image/fetch-image.ts';
+import { PackWriter } from '../../../../src/features/backups/vault/image/pack-writer.ts';
+import { storeImage } from '../../../../src/features/backups/vault/image/store-image.ts';
+import { openVault } from '../../../../src/features/backups/vault/open-vault.ts';
+import { RepeatingVault } from '../../../../src/features/backups/vault/repeating-vault.ts';
 import { ownDirectory } from '../../../support/scratch.ts';
 import { MemoryVault } from '../../../support/vaults/memory-vault.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { lockKey, unlockKey } from '../../../../src/backups/vault/key-lock.ts';
+import { lockKey, unlockKey } from '../../../../src/base/core/backups/key-lock.ts';
 
 const key = Buffer.alloc(32, 7);
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { sharedAbort } from '../../../../src/core/shared-abort.ts';
-import { KlusterError } from '../../../../src/core/errors/kluster-error.ts';
-import { RepeatingVault } from '../../../../src/backups/vault/repeating-vault.ts';
-import type { Vault } from '../../../../src/backups/vault/vault.ts';
+import { sharedAbort } from '../../../../src/base/core/shared-abort.ts';
+import { KlusterError } from '../../../../src/base/core/errors/kluster-error.ts';
+import { RepeatingVault } from '../../../../src/features/backups/vault/repeating-vault.ts';
+import type { Vault } from '../../../../src/base/vault/vault.ts';
 import { MemoryVault } from '../../../support/vaults/memory-vault.ts';
 
 const policy = {

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { getSealed, putSealed } from '../../../../src/backups/vault/sealed-folder.ts';
+import { getSealed, putSealed } from '../../../../src/features/backups/vault/sealed-folder.ts';
 import { MemoryVault } from '../../../support/vaults/memory-vault.ts';
 
 const signal = new AbortController().signal;

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { LogReader, type LoggedTransaction } from '../../../../src/core/binary-log/log-reader.ts';
-import { previousGtidsEvent } from '../../../../src/core/binary-log/previous-gtids.ts';
+import { LogReader, type LoggedTransaction } from '../../../../src/base/core/binary-log/log-reader.ts';
+import { previousGtidsEvent } from '../../../../src/base/core/binary-log/previous-gtids.ts';
 
 /**
  * Written by MySQL 9.7.4. The first log has all kinds of branches, a GTID with a tag, and compressed

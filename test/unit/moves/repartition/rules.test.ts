@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { TableShape } from '../../../../src/engines/postgres/table-shape.ts';
-import { parsePairs } from '../../../../src/moves/missions/repartition/table-pairs.ts';
-import { columnRules } from '../../../../src/moves/missions/repartition/table-rules.ts';
+import type { TableShape } from '../../../../src/base/engines/postgres/table-shape.ts';
+import { parsePairs } from '../../../../src/features/moves/missions/repartition/table-pairs.ts';
+import { columnRules } from '../../../../src/features/moves/missions/repartition/table-rules.ts';
 
 describe('pairs of tables', () => {
   it('are read with all allowed table names', () => {

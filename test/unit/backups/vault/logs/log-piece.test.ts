@@ -1,7 +1,11 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { GtidSet } from '../../../../../src/core/gtid-set.ts';
-import { joinedPiece, piecesToJoin, type LogPiece } from '../../../../../src/backups/vault/logs/log-piece.ts';
+import { GtidSet } from '../../../../../src/base/core/gtid-set.ts';
+import {
+  joinedPiece,
+  piecesToJoin,
+  type LogPiece,
+} from '../../../../../src/features/backups/vault/logs/log-piece.ts';
 
 const server = '3e11fa47-71ca-11e1-9e33-c80aa9429562';
 const largest = 1_000_000;

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
-import { GtidSet } from '../../../../../src/core/gtid-set.ts';
-import { sharedAbort } from '../../../../../src/core/shared-abort.ts';
-import { pause } from '../../../../../src/core/timing.ts';
-import { LogStore } from '../../../../../src/backups/vault/logs/log-store.ts';
+import { GtidSet } from '../../../../../src/base/core/gtid-set.ts';
+import { sharedAbort } from '../../../../../src/base/core/shared-abort.ts';
+import { pause } from '../../../../../src/base/core/timing.ts';
+import { LogStore } from '../../../../../src/features/backups/vault/logs/log-store.ts';
 import { MemoryVault } from '../../../../support/vaults/memory-vault.ts';
 
 const never = sharedAbort().signal;

@@ -1,14 +1,14 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { LogReader } from '../../../../../src/core/binary-log/log-reader.ts';
-import { GtidSet } from '../../../../../src/core/gtid-set.ts';
-import { sharedAbort } from '../../../../../src/core/shared-abort.ts';
-import type { LogSource } from '../../../../../src/engines/log-source.ts';
-import { LogArchiver } from '../../../../../src/backups/vault/logs/log-archiver.ts';
-import { LogStore } from '../../../../../src/backups/vault/logs/log-store.ts';
-import { readTail } from '../../../../../src/backups/vault/logs/read-tail.ts';
-import { planReplay } from '../../../../../src/backups/vault/logs/replay-plan.ts';
+import { LogReader } from '../../../../../src/base/core/binary-log/log-reader.ts';
+import { GtidSet } from '../../../../../src/base/core/gtid-set.ts';
+import { sharedAbort } from '../../../../../src/base/core/shared-abort.ts';
+import type { LogSource } from '../../../../../src/base/engines/log-source.ts';
+import { LogArchiver } from '../../../../../src/features/backups/vault/logs/log-archiver.ts';
+import { LogStore } from '../../../../../src/features/backups/vault/logs/log-store.ts';
+import { readTail } from '../../../../../src/features/backups/vault/logs/read-tail.ts';
+import { planReplay } from '../../../../../src/features/backups/vault/logs/replay-plan.ts';
 import { MemoryVault } from '../../../../support/vaults/memory-vault.ts';
 
 const never = sharedAbort().signal;

@@ -1,0 +1,241 @@
+import { realpath } from 'node:fs/promises';
+import { userInfo } from 'node:os';
+import { join } from 'node:path';
+import type { Client } from 'pg';
+import type { DefinitionSnapshot } from '../../core/definition-snapshot.ts';
+import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
+import { exporterPortOffset } from '../../core/exporter-port.ts';
+import { pause } from '../../core/timing.ts';
+import type { EngineCommand, EngineExporter, EngineInstance, KeptSettings } from '../engine.ts';
+import { copyTree, makeOwnDirectory } from '../../system/file-tree.ts';
+import type { InstanceInput } from '../engine-kind.ts';
+import type { EngineUser, PostgresInstallation } from '../installation/installation.ts';
+import type { CertificateFiles } from '../machine-certificate.ts';
+import { hasStatementsLibrary, requireExtension } from '../installation/postgres-extension.ts';
+import { speaksTls } from '../installation/postgres-installation.ts';
+import { findByDirectory, sendSignal } from '../../system/process-identity.ts';
+import { withAgentSession } from './agent-session.ts';
+import { sessionOptions } from './session-settings.ts';
+import { restoreAltered } from './altered-settings.ts';
+import { readPlainFile, removeFiles } from '../../system/plain-file.ts';
+import { replaceFile } from '../../system/replace-file.ts';
+import { cleanEnvironment } from '../../system/run-program.ts';
+import { localRole, postgresConfiguration, postgresHostAccess, postgresIdentities } from './configuration.ts';
+import { postgresFigureSources } from './metrics/figures.ts';
+import { readPostgresMetrics } from './metrics/read-metrics.ts';
+import { postgresLayout, type PostgresLayout } from './layout.ts';
+import { quoteIdentifier, quoteText } from './quote.ts';
+import { takeSnapshot } from './snapshots/take-snapshot.ts';
+import type { PostgresInstanceSpec } from './spec.ts';
+import { postgresTemplate } from './template.ts';
+
+export interface PostgresInstanceInput extends InstanceInput<PostgresInstanceSpec> {
+  /**
+   * The PostgreSQL for new data directories.
+   * @throws KlusterError engine_missing
+   */
+  forNewData(): Promise<PostgresInstallation>;
+  /**
+   * The PostgreSQL for a data directory of this major version.
+   * @throws KlusterError engine_missing
+   */
+  ofMajor(major: number): Promise<PostgresInstallation>;
+  /** Version of the newest installation at the last check. */
+  version(): string;
+}
+
+const connectMs = 1_000;
+/** In ms; long, because the server has just become ready, and a failure here would fail the whole job. */
+const bootstrapConnectMs = 30_000;
+const orphanPollMs = 20;
+const orphanWaitMs = 5_000;
+
+/** A compute node. */
+export class PostgresInstance implements EngineInstance {
+  readonly engine = 'postgres';
+  readonly user: EngineUser;
+  readonly directories: readonly string[];
+  readonly datadir: string;
+  readonly logFile: string;
+  readonly hostaddr: string;
+  readonly ports: readonly number[];
+  readonly wildcardPorts: readonly number[] = [];
+  readonly mark: string;
+  /** Fast shutdown (PostgreSQL manual, 19.5): disconnects the sessions, then flushes everything. */
+  readonly stopSignal = 'SIGINT';
+  readonly settings: KeptSettings = {
+    restore: (former) => restoreAltered(this.#layout.data, former),
+  };
+  readonly exporter?: EngineExporter;
+  readonly #input: PostgresInstanceInput;
+  readonly #layout: PostgresLayout;
+  /** The installation that has created or started this instance; null before this agent has done either. */
+  #used: PostgresInstallation | null = null;
+  /** Fingerprint of the certificate that the server has read; null if it is unknown. */
+  #certificate: string | null = null;
+
+  constructor(input: PostgresInstanceInput) {
+    this.#input = input;
+    this.user = input.user;
+    this.#layout = postgresLayout(input.id, input.spec);
+    this.directories = this.#layout.directories;
+    this.datadir = this.#layout.directories[0];
+    this.logFile = this.#layout.log;
+    this.hostaddr = input.spec.hostaddr;
+    this.ports = [input.spec.port];
+    this.mark = `--config-file=${this.#layout.configuration}`;
+    if (input.spec.labels['cluster'] !== undefined) {
+      this.exporter = {
+        port: input.spec.port + exporterPortOffset.computer,
+        upName: 'pg_up',
+        read: (signal, selection) =>
+          this.#withSession({ signal, connectMs }, (session) => readPostgresMetrics(session, selection)),
+        figures: { kind: 'compute', sources: postgresFigureSources },
+      };
+    }
+  }
+
+  get version(): string {
+    return this.#used?.version ?? this.#input.pinned() ?? this.#input.version();
+  }
+
+  async populate(signal: AbortSignal): Promise<void> {
+    const { templates, user } = this.#input;
+    const installation = await this.#input.forNewData();
+    this.#used = installation;
+    const extensionBuild = await requireExtension(installation);
+    const template = await templates.directory(postgresTemplate({ installation, extensionBuild, user }));
+    const { data, sockets } = this.#layout;
+    if (!this.directories.includes(sockets)) await makeOwnDirectory(sockets, user);
+    await copyTree({ from: template, to: data, user, signal });
+  }
+
+  async configure(): Promise<void> {
+    const certificate = await this.#findCertificate();
+    await this.#writeFiles(certificate);
+    this.#certificate = certificate?.fingerprint ?? null;
+    await this.#clearAfterCrash();
+  }
+
+  async #writeFiles(certificate: CertificateFiles | null): Promise<void> {
+    const { spec, user } = this.#input;
+    const hasStatements = await hasStatementsLibrary(await this.#installation());
+    const files: readonly (readonly [string, string])[] = [
+      [this.#layout.configuration, postgresConfiguration(spec, this.#layout, { certificate, hasStatements })],
+      [this.#layout.hostAccess, postgresHostAccess()],
+      [this.#layout.identities, postgresIdentities({ agent: userInfo().username, engine: user.name })],
+    ];
+    for (const [path, text] of files) await replaceFile(path, text, user);
+  }
+
+  /** Null for a PostgreSQL without TLS, too. */
+  async #findCertificate(): Promise<CertificateFiles | null> {
+    const certificate = await this.#input.certificate();
+    return certificate !== null && (await speaksTls(await this.#installation())) ? certificate : null;
+  }
+
+  readonly useCertificate = async (signal: AbortSignal): Promise<void> => {
+    const certificate = await this.#findCertificate();
+    if (certificate === null || certificate.fingerprint === this.#certificate) return;
+    // All files, because an earlier version may have written them.
+    await this.#writeFiles(certificate);
+    await this.#withSession({ signal, connectMs }, (session) => session.query('SELECT pg_reload_conf()'));
+    this.#certificate = certificate.fingerprint;
+  };
+
+  /**
+   * Deletes the lock files of a killed server. Its pid may be a zombie or belong to another process now; the
+   * next server would then refuse to start. Backend processes may still run for a moment, so the files are
+   * deleted only when no process uses the data directory any more.
+   */
+  async #clearAfterCrash(): Promise<void> {
+    const { data, sockets } = this.#layout;
+    const directory = await realpath(data);
+    const remaining = () => findByDirectory(directory, this.#input.user.uid);
+    for (const orphan of remaining()) sendSignal(orphan, 'SIGKILL');
+    for (let waited = 0; remaining().length > 0; waited += orphanPollMs) {
+      if (waited >= orphanWaitMs) {
+        throw new KlusterError('instance_start_failed', `Processes of an earlier run do not end in ${data}`);
+      }
+      await pause(orphanPollMs);
+    }
+    const socket = join(sockets, `.s.PGSQL.${String(this.#input.spec.port)}`);
+    await removeFiles([join(data, 'postmaster.pid'), socket, `${socket}.lock`]);
+  }
+
+  async command(): Promise<EngineCommand> {
+    const installation = await this.#installation();
+    this.#used = installation;
+    const { file, args } = installation.command('postgres', [this.mark]);
+    return { file, args, env: cleanEnvironment };
+  }
+
+  /** The installation for the version of the data. */
+  async #installation(): Promise<PostgresInstallation> {
+    const { data } = this.#layout;
+    const made = await readPlainFile(join(data, 'PG_VERSION'));
+    if (made === null) {
+      throw new KlusterError(
+        'instance_start_failed',
+        `${data} has no file PG_VERSION: it is not a data directory`,
+      );
+    }
+    return this.#input.ofMajor(Number.parseInt(made, 10));
+  }
+
+  readonly snapshotDefinitions = async (
+    application: string,
+    signal: AbortSignal,
+  ): Promise<DefinitionSnapshot> => {
+    const login = { host: this.#layout.sockets, port: this.#input.spec.port, user: localRole };
+    try {
+      return await takeSnapshot({ installation: await this.#installation(), login, application, signal });
+    } catch (error) {
+      throw new KlusterError(
+        'definitions_not_applied',
+        `the definitions of ${this.#input.id} cannot be read: ${errorText(error)}`,
+        { cause: error },
+      );
+    }
+  };
+
+  async probe(signal: AbortSignal): Promise<void> {
+    await this.#withSession({ signal, connectMs }, (session) => session.query('SELECT 1'));
+  }
+
+  async bootstrap(signal: AbortSignal): Promise<void> {
+    try {
+      await this.#withSession({ signal, connectMs: bootstrapConnectMs }, async (session) => {
+        for (const { user, password } of this.#input.accounts) {
+          const found = await session.query('SELECT FROM pg_roles WHERE rolname = $1', [user]);
+          const verb = found.rowCount === 0 ? 'CREATE' : 'ALTER';
+          const role = quoteIdentifier(user);
+          await session.query(`${verb} ROLE ${role} LOGIN SUPERUSER PASSWORD ${quoteText(password)}`);
+        }
+      });
+    } catch (error) {
+      // The statement contains a password, so it is not part of the message.
+      throw new KlusterError(
+        'instance_start_failed',
+        `Accounts of ${this.#input.id} could not be created: ${errorText(error)}`,
+      );
+    }
+  }
+
+  diagnose(log: string): 'port_busy' | null {
+    return /could not bind .*: Address already in use/.test(log) ? 'port_busy' : null;
+  }
+
+  #withSession<Result>(
+    {
+      signal,
+      connectMs: connectionTimeoutMillis,
+    }: { readonly signal: AbortSignal; readonly connectMs: number },
+    work: (session: Client) => Promise<Result>,
+  ): Promise<Result> {
+    const { sockets: host } = this.#layout;
+    const { port } = this.#input.spec;
+    const server = { host, port, user: localRole, database: 'postgres', connectionTimeoutMillis };
+    return withAgentSession({ ...server, options: sessionOptions }, signal, work);
+  }
+}

@@ -1,0 +1,270 @@
+import Type, { type Static } from 'typebox';
+import Value from 'typebox/value';
+import { BackupImage } from '../../../base/core/backups/description.ts';
+import type { BackupSeries } from '../../../base/core/backups/folders.ts';
+import { shownBackupJobs } from '../../../base/core/backups/shown-jobs.ts';
+import { clusterId, jobId, type ClusterId, type JobId } from '../../../base/core/ids.ts';
+import { dateOf } from '../database/columns.ts';
+import { unfinishedRequests } from '../jobs.ts';
+import { firstRow, numberOf, textOf, textOrNull, type Sql, type SqlRow } from '../database/sql.ts';
+
+/** Result of a test restore. */
+const Trial = Type.Object({
+  /** Why the backup cannot be restored; empty if it can. */
+  error: Type.String(),
+  /** Duration of the test restore. */
+  seconds: Type.Number(),
+});
+export type Trial = Static<typeof Trial>;
+
+export interface Backup extends BackupSeries {
+  /** The job that made or imported the backup. */
+  readonly job: JobId;
+  readonly clusterId: ClusterId;
+  readonly nickName: string;
+  readonly isEncrypted: boolean;
+  /** Id of the cluster in the installation that made an imported backup; null for own backups. */
+  readonly importedId: number | null;
+  /** Name of the backup storage. */
+  readonly storage: string;
+  readonly takenAt: Date;
+  readonly images: readonly BackupImage[];
+  /** Null if there was no test restore yet. */
+  readonly trial: (Trial & { readonly at: Date }) | null;
+}
+
+const parseTrial = (row: SqlRow): Backup['trial'] => {
+  const text = textOrNull(row, 'trial');
+  return text === null ? null : { ...Value.Parse(Trial, JSON.parse(text)), at: dateOf(row, 'tried_at') };
+};
+
+const parseBackup = (row: SqlRow): Backup => ({
+  job: jobId(numberOf(row, 'job_id')),
+  clusterId: clusterId(numberOf(row, 'cluster_id')),
+  clusterName: textOf(row, 'cluster_name'),
+  nickName: textOf(row, 'nick_name'),
+  series: textOf(row, 'series'),
+  isEncrypted: numberOf(row, 'is_encrypted') === 1,
+  importedId: textOrNull(row, 'imported_id') === null ? null : numberOf(row, 'imported_id'),
+  storage: textOf(row, 'storage'),
+  takenAt: dateOf(row, 'taken_at'),
+  images: imagesOf(row),
+  trial: parseTrial(row),
+});
+
+function imagesOf(row: SqlRow): readonly BackupImage[] {
+  return Value.Parse(Type.Array(BackupImage), JSON.parse(textOf(row, 'images')));
+}
+
+/** The oldest image counts, because a table move stores a single shard again. */
+const oldestOf = (images: readonly BackupImage[]): Date =>
+  new Date(Math.min(...images.map(({ takenAt }) => Date.parse(takenAt))));
+
+const select = `SELECT job_id, cluster_id, cluster_name, nick_name, storage, taken_at, series, is_encrypted, imported_id, images,
+                       tried_at, trial
+                  FROM kluster_backups`;
+
+/** A cluster with a daily backup. */
+export interface ScheduledCluster extends BackupSeries {
+  readonly id: ClusterId;
+  readonly isEncrypted: boolean;
+  /** Storage of its newest backup. */
+  readonly storage: string;
+  /** Time of the backup: `HH:MM:SS-HH:MM:SS`. */
+  readonly period: string;
+  /** Time of the oldest image in the newest backup. */
+  readonly backedUpAt: Date;
+  /** Whether applications use a shard that was added after the newest backup. */
+  readonly lacksShard: boolean;
+  /** Test restore of the newest backup. */
+  readonly trial: Backup['trial'];
+  /** When a test restore succeeded last, also of an older backup; null if none did. */
+  readonly verifiedAt: Date | null;
+  /** Time of the last request for a backup; null if it was long ago. */
+  readonly attemptedAt: Date | null;
+}
+
+/** Why the present state of a cluster cannot be restored, as far as the catalog knows; empty without a known reason. */
+export function whyNotRestorable({
+  trial,
+  lacksShard,
+}: Pick<ScheduledCluster, 'trial' | 'lacksShard'>): string {
+  if (trial !== null && trial.error !== '') return trial.error;
+  return lacksShard
+    ? 'the times since a shard was added cannot be restored, because the backup lacks this shard'
+    : '';
+}
+
+/** Complete backups of clusters, including deleted clusters. */
+export class Backups {
+  /** Adds a backup, also to the table from which consoles list backups. Can be repeated for the same job. */
+  async insert(sql: Sql, backup: Backup): Promise<void> {
+    const { job, clusterId: cluster, clusterName, nickName, storage, takenAt, series, images } = backup;
+    const { affectedRows } = await sql.execute(
+      `INSERT IGNORE INTO kluster_backups
+         (job_id, cluster_id, cluster_name, nick_name, storage, taken_at, series, is_encrypted, imported_id, images)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+      [
+        job,
+        cluster,
+        clusterName,
+        nickName,
+        storage,
+        takenAt,
+        series,
+        backup.isEncrypted ? 1 : 0,
+        backup.importedId,
+        JSON.stringify(images),
+      ],
+    );
+    if (affectedRows === 0 || backup.importedId !== null) return;
+    for (const image of images) await showImage(sql, backup, image);
+  }
+
+  /** Backups of one cluster or of all, newest first. */
+  list(sql: Sql, cluster?: number): Promise<readonly Backup[]> {
+    return sql.rows(
+      `${select} WHERE ? IS NULL OR cluster_id = ? ORDER BY taken_at DESC`,
+      [cluster ?? null, cluster ?? null],
+      parseBackup,
+    );
+  }
+
+  /** Names of the clusters with a backup in this storage. */
+  clustersIn(sql: Sql, storage: string): Promise<readonly string[]> {
+    return sql.rows(
+      'SELECT DISTINCT cluster_name FROM kluster_backups WHERE storage = ? ORDER BY cluster_name',
+      [storage],
+      (row) => textOf(row, 'cluster_name'),
+    );
+  }
+
+  /** Consoles read the time from each shard and compute node; it is the same for the whole cluster. */
+  async setPeriod(sql: Sql, cluster: ClusterId, period: string): Promise<void> {
+    await sql.execute('UPDATE shards SET coldbackup_period = ? WHERE db_cluster_id = ?', [period, cluster]);
+    await sql.execute('UPDATE comp_nodes SET coldbackup_period = ? WHERE db_cluster_id = ?', [
+      period,
+      cluster,
+    ]);
+  }
+
+  /** Existing clusters with at least one backup. One that has not ended counts as attempted now, so no second one is due. */
+  scheduled(sql: Sql): Promise<readonly ScheduledCluster[]> {
+    return sql.rows(
+      `SELECT newest.cluster_id, newest.cluster_name, newest.series, newest.is_encrypted, newest.storage,
+              newest.trial, newest.tried_at, newest.images,
+              (SELECT MAX(good.tried_at) FROM kluster_backups AS good
+                WHERE good.cluster_id = newest.cluster_id AND JSON_VALUE(good.trial, '$.error') = '') AS verified_at,
+              (SELECT MIN(coldbackup_period) FROM shards WHERE db_cluster_id = newest.cluster_id) AS period,
+              (SELECT MAX(IF(job.phase = 'ended', job.submitted_at, UTC_TIMESTAMP(3)))
+                 FROM kluster_jobs AS job WHERE job.job_type = 'manual_backup_cluster'
+                  AND job.locks = JSON_ARRAY(CONCAT('backup:', newest.cluster_id))) AS attempted_at,
+              EXISTS (SELECT 1 FROM shards WHERE shards.db_cluster_id = newest.cluster_id
+                         AND shards.id NOT IN (SELECT shard_id FROM kluster_mirrors_only)
+                         AND NOT JSON_CONTAINS(newest.images, JSON_OBJECT('shardId', shards.id))) AS lacks_shard
+         FROM kluster_backups AS newest JOIN db_clusters ON db_clusters.id = newest.cluster_id
+        WHERE newest.job_id = (SELECT MAX(other.job_id) FROM kluster_backups AS other
+                                WHERE other.cluster_id = newest.cluster_id)`,
+      [],
+      (row) => ({
+        id: clusterId(numberOf(row, 'cluster_id')),
+        clusterName: textOf(row, 'cluster_name'),
+        series: textOf(row, 'series'),
+        isEncrypted: numberOf(row, 'is_encrypted') === 1,
+        storage: textOf(row, 'storage'),
+        period: textOf(row, 'period'),
+        backedUpAt: oldestOf(imagesOf(row)),
+        lacksShard: numberOf(row, 'lacks_shard') === 1,
+        trial: parseTrial(row),
+        verifiedAt: textOrNull(row, 'verified_at') === null ? null : dateOf(row, 'verified_at'),
+        attemptedAt: textOrNull(row, 'attempted_at') === null ? null : dateOf(row, 'attempted_at'),
+      }),
+    );
+  }
+
+  /** An id for a cluster of another installation. No cluster of this installation will get the same id. */
+  async importedCluster(sql: Sql, clusterName: string): Promise<ClusterId> {
+    const known = await firstRow(
+      sql,
+      'SELECT cluster_id FROM kluster_backups WHERE cluster_name = ? AND imported_id IS NOT NULL LIMIT 1',
+      [clusterName],
+      (row) => clusterId(numberOf(row, 'cluster_id')),
+    );
+    if (known !== undefined) return known;
+    const { insertId } = await sql.execute(
+      "INSERT INTO db_clusters (name, owner, ddl_log_tblname, business, ha_mode) VALUES (?, '', '', '', 'no_rep')",
+      [`imported ${clusterName}`],
+    );
+    await sql.execute('DELETE FROM db_clusters WHERE id = ?', [insertId]);
+    return clusterId(insertId);
+  }
+
+  /** Metadata images that any backup needs. */
+  async metadataImages(sql: Sql): Promise<readonly string[]> {
+    const backups = await this.list(sql);
+    return backups.flatMap(({ images }) =>
+      images.filter(({ shardId }) => shardId === 0).map(({ image }) => image),
+    );
+  }
+
+  /** Ids of the clusters whose backups a job is restoring or will restore. */
+  async beingRestored(sql: Sql): Promise<ReadonlySet<number>> {
+    const jobs = [
+      ...(await unfinishedRequests(sql, 'cluster_restore')),
+      ...(await unfinishedRequests(sql, 'logical_restore')),
+    ];
+    return new Set(jobs.map(({ paras }) => Number(paras['src_cluster_id'])));
+  }
+
+  async remove(sql: Sql, { job, clusterId: cluster, takenAt }: Backup): Promise<void> {
+    await sql.execute('DELETE FROM kluster_backups WHERE job_id = ? AND cluster_id = ? AND taken_at = ?', [
+      job,
+      cluster,
+      takenAt,
+    ]);
+  }
+
+  /** Ids of clusters with a test restore that is running or was requested in the last `hours`. */
+  async trialsSince(sql: Sql, hours: number): Promise<ReadonlySet<number>> {
+    const ids = await sql.rows(
+      `SELECT CAST(JSON_VALUE(paras, '$.cluster_id') AS UNSIGNED) AS id FROM kluster_jobs
+        WHERE job_type = 'verify_backup' AND (phase <> 'ended' OR submitted_at > UTC_TIMESTAMP(3) - INTERVAL ? HOUR)`,
+      [hours],
+      (row) => numberOf(row, 'id'),
+    );
+    return new Set(ids);
+  }
+
+  async setTrial(sql: Sql, { job, clusterId: cluster, takenAt }: Backup, trial: Trial): Promise<void> {
+    await sql.execute(
+      `UPDATE kluster_backups SET tried_at = UTC_TIMESTAMP(6), trial = ?
+        WHERE job_id = ? AND cluster_id = ? AND taken_at = ?`,
+      [JSON.stringify(trial), job, cluster, takenAt],
+    );
+  }
+}
+
+/** Writes the memo in the format that consoles read: `response_array[0].info.info`. */
+async function showImage(sql: Sql, backup: Backup, image: BackupImage): Promise<void> {
+  const address = `${image.folder}/images/${image.image}`;
+  const memo = { error_code: '0', response_array: [{ info: { status: 'success', info: address } }] };
+  // The metadata image has the data of the compute nodes: definitions and sequences.
+  const type = image.shardId === 0 ? 'compute' : 'storage';
+  await sql.execute(
+    `INSERT INTO cluster_coldbackups
+       (storage_id, cluster_id, shard_id, backup_type, status, start_ts, end_ts, memo, backup_addr)
+     SELECT COALESCE((SELECT id FROM backup_storage WHERE name = ?), 0), ?, ?, ?, 'done', log.when_started,
+            UTC_TIMESTAMP(6), ?, ?
+       FROM (SELECT 1) AS one_row LEFT JOIN cluster_general_job_log AS log ON log.id = ?`,
+    [backup.storage, backup.clusterId, image.shardId, type, JSON.stringify(memo), address, backup.job],
+  );
+  const paras = { cluster_id: String(backup.clusterId), shard_id: String(image.shardId) };
+  const request = { job_type: shownBackupJobs[type], paras };
+  await sql.execute(
+    `INSERT INTO cluster_general_job_log
+       (related_id, job_type, status, memo, when_started, when_ended, job_info, user_name)
+     SELECT id, ?, 'done', ?, when_started, UTC_TIMESTAMP(6), ?, 'internal_user'
+       FROM cluster_general_job_log WHERE id = ?`,
+    [request.job_type, JSON.stringify(memo), JSON.stringify(request), backup.job],
+  );
+}

@@ -1,0 +1,50 @@
+import { once } from 'node:events';
+import { LogWatch } from '../../base/system/bounded-log.ts';
+import { remark, type Terminal } from './terminal.ts';
+
+/** A server in this process. */
+export interface RunningServer {
+  close(): Promise<void>;
+}
+
+const stopSignals = ['SIGTERM', 'SIGINT'] as const;
+
+/**
+ * Runs a server until SIGTERM or SIGINT, then closes it. A signal during the start closes it after the start.
+ * A second signal ends the process at once, in case closing hangs.
+ */
+export async function serveUntilSignal(start: () => Promise<RunningServer>): Promise<void> {
+  const received = new AbortController();
+  const signalled = Promise.race(
+    stopSignals.map((name) => once(process, name, { signal: received.signal })),
+  ).catch((error: unknown) => {
+    if (!received.signal.aborted) throw error;
+  });
+  try {
+    const server = await start();
+    await signalled;
+    await server.close();
+  } finally {
+    received.abort();
+  }
+}
+
+/** Limits the size of the log that `kluster up` has set for a server, while the server runs. */
+export async function boundingOwnLog<Result>(
+  terminal: Terminal,
+  path: string,
+  serve: () => Promise<Result>,
+): Promise<Result> {
+  const owner = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
+  const logs = new LogWatch(
+    () => [{ path, owner }],
+    (log, reason) => {
+      remark(terminal, `${log} cannot be shortened: ${reason}`);
+    },
+  );
+  try {
+    return await serve();
+  } finally {
+    await logs.stop();
+  }
+}

@@ -1,0 +1,185 @@
+import { unfinishedJobs } from '../catalog/inspection.ts';
+import { newestSnapshot } from '../catalog/logs/definition-snapshots.ts';
+import {
+  definitionStates,
+  recordDifference,
+  type DefinitionState,
+} from '../catalog/logs/definition-states.ts';
+import { errorText } from '../../base/core/errors/kluster-error.ts';
+import { groupBy } from '../../base/core/group-by.ts';
+import type { ClusterId } from '../../base/core/ids.ts';
+import { doubledDelayMs } from '../../base/core/timing.ts';
+import { compareDefinitions, definedNodes } from '../ha/observe/compare-definitions.ts';
+import type { NextCheck } from '../ha/watch/check-queue.ts';
+import { spread, WatchLoop, type CheckContext, type WatchContext } from '../ha/watch/watch-loop.ts';
+import { ownJob } from '../jobs/directory.ts';
+import type { Services } from '../jobs/services.ts';
+import { entriesWorthSnapshot, storeSnapshotOf } from '../missions/clusters/refresh-snapshot.ts';
+
+const refreshMs = 3000;
+/** In ms. A look asks no server unless something is due. */
+const lookMs = 30_000;
+/** In ms; the least time between two comparisons while DDL runs, and the time between two without DDL. */
+const afterDdlMs = 120_000;
+const quietMs = 3_600_000;
+/** A large schema is read for at most this part of the time. */
+const timeShare = 0.02;
+const jobDelays = { firstDelayMs: 60_000, maximumDelayMs: 12 * 3_600_000 };
+
+interface Watched {
+  states: readonly DefinitionState[];
+  /** Such a job may leave the nodes different for a moment, and would keep a rebuild waiting. */
+  hasJob: boolean;
+  compared: {
+    readonly at: number;
+    readonly tookMs: number;
+    readonly applied: number;
+    readonly faults: string;
+  };
+  snapshotAt: number;
+  /** Since the cluster was last in order. */
+  rebuilds: { readonly count: number; readonly nextAt: number };
+}
+
+const appliedBy = (states: readonly DefinitionState[]): number =>
+  Math.max(...states.map(({ applied }) => applied));
+const faultsOf = (states: readonly DefinitionState[]): string =>
+  states
+    .flatMap(({ stoppedAt, localChanges }) => (stoppedAt + localChanges > 0 ? [stoppedAt, localChanges] : []))
+    .join();
+
+function isDue({ states, compared }: Watched): boolean {
+  const pastMs = performance.now() - compared.at;
+  if (faultsOf(states) !== compared.faults && faultsOf(states) !== '') return true;
+  if (pastMs * timeShare < compared.tookMs) return false;
+  // The alarm must last until it is stored and sent.
+  if (states.some(({ difference }) => difference !== null)) return pastMs > lookMs / 2;
+  return pastMs > (appliedBy(states) === compared.applied ? quietMs : afterDdlMs);
+}
+
+/** Makes compute nodes anew that cannot apply an entry of the DDL log, or that differ from the others. Takes the snapshots. */
+export class DefinitionWatch {
+  readonly #services: Services;
+  readonly #loop: WatchLoop<ClusterId>;
+  readonly #clusters = new Map<ClusterId, Watched>();
+
+  constructor(context: WatchContext, services: Services) {
+    this.#services = services;
+    this.#loop = new WatchLoop(context, {
+      subject: 'definitions of clusters',
+      limits: { routine: 2, urgent: 4 },
+      refreshMs,
+      refresh: (signal) => this.#refresh(signal),
+      check: (cluster, check) => this.#check(cluster, check),
+      failed: (cluster, error) => {
+        services.logger.info(
+          { cluster, reason: errorText(error) },
+          'the definitions are checked again later',
+        );
+        return spread(afterDdlMs);
+      },
+    });
+  }
+
+  start(): void {
+    this.#loop.start();
+  }
+
+  stop(): Promise<void> {
+    return this.#loop.stop();
+  }
+
+  async #refresh(signal: AbortSignal): Promise<void> {
+    const { all, jobs } = await this.#services.catalog.database.read(
+      async (sql) => ({ all: await definitionStates(sql), jobs: await unfinishedJobs(sql) }),
+      signal,
+    );
+    const locks = new Set(jobs.flatMap((job) => job.locks));
+    const clusters = groupBy(all, ({ clusterId }) => clusterId);
+    for (const gone of this.#loop.removeOthers(new Set(clusters.keys()))) this.#clusters.delete(gone);
+    for (const [id, states] of clusters) {
+      const [at, hasJob] = [performance.now(), locks.has(`cluster:${String(id)}`)];
+      const watched = this.#clusters.get(id) ?? {
+        states,
+        hasJob,
+        compared: { at, tookMs: 0, applied: 0, faults: '' },
+        snapshotAt: at,
+        rebuilds: { count: 0, nextAt: 0 },
+      };
+      const isNews = faultsOf(states) !== faultsOf(watched.states) || hasJob !== watched.hasJob;
+      this.#clusters.set(id, Object.assign(watched, { states, hasJob }));
+      this.#loop.add(id);
+      if (isNews) this.#loop.checkNow(id);
+    }
+  }
+
+  async #check(id: ClusterId, check: CheckContext): Promise<NextCheck> {
+    const watched = this.#clusters.get(id);
+    if (watched === undefined) return spread(lookMs);
+    const { database, topologies } = this.#services.catalog;
+    for (const state of watched.states.filter(({ stoppedAt }) => stoppedAt > 0))
+      await database.write(async (sql) => {
+        await topologies.recordSilent(sql, state.id);
+        await recordDifference(sql, state, `it cannot apply DDL statement ${String(state.stoppedAt)}`);
+      }, check.signal);
+    if (!watched.hasJob && isDue(watched)) await this.#examine(id, watched, check);
+    return spread(lookMs);
+  }
+
+  async #examine(id: ClusterId, watched: Watched, check: CheckContext): Promise<void> {
+    const { signal } = check;
+    const { catalog } = this.#services;
+    const began = performance.now();
+    const states = await catalog.database.read((sql) => definitionStates(sql, id), signal);
+    const cluster = await definedNodes(catalog, id, signal);
+    const { model, deviations } = await compareDefinitions(cluster, signal);
+    const applied = appliedBy(states);
+    const ended = (): Watched['compared'] => ({
+      at: performance.now(),
+      tookMs: performance.now() - began,
+      applied,
+      faults: faultsOf(states),
+    });
+    watched.compared = ended();
+    if (model === undefined) return;
+    for (const state of states.filter((one) => cluster.nodes.some((node) => node.id === one.id))) {
+      const text = deviations.find(({ node }) => node.id === state.id)?.text ?? null;
+      if (text !== state.difference)
+        await catalog.database.write((sql) => recordDifference(sql, state, text), signal);
+    }
+    const faulty = [
+      ...states.filter(({ stoppedAt }) => stoppedAt > 0),
+      ...deviations.flatMap(({ node, isDeliberate }) => (isDeliberate ? [] : [node])),
+    ];
+    if (faulty.length > 0) return this.#rebuild(watched, faulty, check);
+    watched.rebuilds = { count: 0, nextAt: 0 };
+    // The first entry of a log is the same in all clusters.
+    const behind =
+      applied - Math.max(1, await catalog.database.read((sql) => newestSnapshot(sql, id), signal));
+    if (behind < (began - watched.snapshotAt > quietMs ? 1 : entriesWorthSnapshot)) return;
+    if (await storeSnapshotOf({ services: this.#services, signal }, cluster, model))
+      watched.snapshotAt = began;
+    watched.compared = ended();
+  }
+
+  /** A rebuild that does not help must not be repeated all the time. */
+  async #rebuild(
+    watched: Watched,
+    nodes: readonly Pick<DefinitionState, 'id' | 'clusterId'>[],
+    { signal, freePlace }: CheckContext,
+  ): Promise<void> {
+    if (performance.now() < watched.rebuilds.nextAt) return;
+    const { jobs } = this.#services;
+    const count = watched.rebuilds.count + 1;
+    watched.rebuilds = {
+      count,
+      nextAt: count === 1 ? 0 : performance.now() + doubledDelayMs(jobDelays, count - 1),
+    };
+    freePlace();
+    for (const { id, clusterId } of nodes)
+      await jobs.waitFor(
+        await jobs.submit(ownJob('rebuild_comp', { cluster_id: String(clusterId), comp_id: String(id) })),
+        signal,
+      );
+  }
+}

@@ -1,0 +1,31 @@
+import type { LocalServers } from '../../../agent/embedded.ts';
+import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
+
+type Server = ReturnType<LocalServers['find']>;
+
+/**
+ * Restarts the only metadata server with another version. No job can run while it is down, so this function itself goes
+ * back to the former version if the new one does not start.
+ */
+export async function changeVersion(server: Server, version: string): Promise<void> {
+  const former = server.view().engineVersion;
+  if (former === version) {
+    await server.start();
+    return;
+  }
+  try {
+    await restartWith(server, version);
+  } catch (error) {
+    if (!(error instanceof KlusterError)) throw error;
+    // A long upgrade must not be interrupted.
+    if (server.view().pid === null) await restartWith(server, former);
+    else throw new KlusterError('metadata', error.message);
+    throw error;
+  }
+}
+
+async function restartWith(server: Server, version: string): Promise<void> {
+  await server.stop('fast');
+  await server.setVersion(version);
+  await server.start();
+}

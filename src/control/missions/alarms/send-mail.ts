@@ -1,0 +1,57 @@
+import { unescape } from 'node:querystring';
+import { createTransport } from 'nodemailer';
+import type { AlarmMessage } from '../../catalog/history/alarm-targets.ts';
+import type { AlarmAddress } from '../../../base/core/alarm-address.ts';
+import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
+import { whenAborted } from '../../../base/core/timing.ts';
+import { alarmText } from './alarm-text.ts';
+
+type Mail = Extract<AlarmAddress, { kind: 'mail' }>;
+
+const timeoutMs = 10_000;
+const defaultPorts = { 'smtps:': 465, 'smtp:': 587 } as const;
+
+/** @throws KlusterError alarm_not_sent */
+export async function sendMail(
+  { server, from, to }: Mail,
+  message: AlarmMessage,
+  signal: AbortSignal,
+): Promise<void> {
+  const { protocol, hostname, port, username, password, host } = new URL(server);
+  const isSecure = protocol === 'smtps:';
+  const transport = createTransport({
+    host: hostname.replaceAll(/^\[|\]$/g, ''),
+    port: port === '' ? defaultPorts[isSecure ? 'smtps:' : 'smtp:'] : Number(port),
+    secure: isSecure,
+    // A password never goes over the network in plain text.
+    requireTLS: username !== '',
+    // Mail servers of internal networks often have self-signed certificates. Without a password there is no secret.
+    tls: { rejectUnauthorized: isSecure || username !== '' },
+    ...(username !== '' && {
+      auth: { user: unescape(username), pass: unescape(password) },
+    }),
+    connectionTimeout: timeoutMs,
+    greetingTimeout: timeoutMs,
+    socketTimeout: timeoutMs,
+    disableFileAccess: true,
+    disableUrlAccess: true,
+  });
+  const stopListening = whenAborted(signal, () => transport.close());
+  const line = alarmText(message);
+  try {
+    await transport.sendMail({
+      from,
+      to: [...to],
+      subject: `[Kluster] ${line}`,
+      messageId: `<kluster-alarm-${String(message.id)}@${from.split('@').at(-1)?.replace('>', '') ?? 'kluster'}>`,
+      text: `${line}\n\n${message.at.toISOString()}\n${JSON.stringify(message.info, null, 2)}\n`,
+    });
+  } catch (error) {
+    throw new KlusterError('alarm_not_sent', `${host} does not accept the mail: ${errorText(error)}`, {
+      cause: error,
+    });
+  } finally {
+    stopListening();
+    transport.close();
+  }
+}

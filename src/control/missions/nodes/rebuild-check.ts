@@ -1,0 +1,115 @@
+import { dataBytes } from '../../../base/engines/mysql/copies/data-copies.ts';
+import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
+import { colonAddress, type HostPort } from '../../../base/core/model.ts';
+import { architectureRefusal } from '../../../base/core/placement/architecture.ts';
+import { binaryLogs } from '../../../base/engines/mysql/replication/binary-logs.ts';
+import { EngineSqlError } from '../../../base/engines/sql-error.ts';
+import { numberOf, textOf, type SqlSession } from '../../../base/engines/sql.ts';
+import type { StepContext } from '../../jobs/plan.ts';
+import type { Services } from '../../jobs/services.ts';
+import { sourceRefusal } from './clone-source.ts';
+import { versionForCopy } from './node-versions.ts';
+import type { NodePlace, ShardNow } from './shard-now.ts';
+
+/** What every job checks before it deletes data that a clone must bring back. */
+type Context = Pick<StepContext<Services>, 'services' | 'signal'>;
+
+const mebibyte = 2 ** 20;
+/** DDL that waits for an acknowledgement can block the question for the size, and only the rebuild ends this wait. */
+const sizeLimits = { statementTimeoutMs: 5000 };
+
+interface Copy {
+  readonly source: NodePlace;
+  readonly target: NodePlace;
+}
+
+const refused = ({ source, target }: Copy, why: string): KlusterError =>
+  new KlusterError(
+    'clone_refused',
+    `${colonAddress(target)} cannot get a copy of ${colonAddress(source)}: ${why}`,
+  );
+
+/**
+ * For a node that is replaced by a copy of the present data of `source`.
+ * @throws KlusterError clone_refused
+ */
+export async function requireRebuild(context: Context, now: ShardNow, copy: Copy): Promise<void> {
+  await requireProcessor(context, copy);
+  const why =
+    (await sourceRefusal(now, copy.source, context.signal)) ?? (await lackOfRoom(context, now, copy));
+  if (why !== null) throw refused(copy, why);
+}
+
+/**
+ * For a shard whose primary gets other data, which its replicas then copy. No server needs to run.
+ * @throws KlusterError clone_refused, version_mismatch
+ */
+export async function requireReplicaMachines(
+  context: Context,
+  { nodes }: Pick<ShardNow, 'nodes'>,
+): Promise<void> {
+  const { services, signal } = context;
+  const source = nodes.find(({ memberState }) => memberState === 'source');
+  if (source === undefined) return;
+  const { engineVersion } = await services.agents.of(source).instance(source.instanceId, { signal });
+  for (const target of nodes.filter(({ id }) => id !== source.id)) {
+    await versionForCopy(context, target, engineVersion);
+    await requireProcessor(context, { source, target });
+  }
+}
+
+/** A source works without its agent, so this one is not asked. */
+async function requireProcessor({ services, signal }: Context, copy: Copy): Promise<void> {
+  const { architecture } = await services.agents.of(copy.target).about({ signal });
+  const why = architectureRefusal(services.liveness.instance(copy.source)?.architecture, architecture);
+  if (why !== null)
+    throw refused(copy, `${why}. Add a node on a machine with the same processor, and delete this one`);
+}
+
+/** Only a certain lack counts: a refusal may leave the shard without a replica. */
+async function lackOfRoom(
+  { services, signal }: Context,
+  { access }: ShardNow,
+  { source, target }: Copy,
+): Promise<string | null> {
+  const sizeMb = (node: HostPort, read: typeof dataBytes): Promise<number | null> =>
+    access.mysql(node, signal, read, sizeLimits).then(
+      (bytes) => Math.ceil(bytes / mebibyte),
+      (error: unknown) => {
+        signal.throwIfAborted();
+        if (error instanceof EngineSqlError) return null;
+        throw error;
+      },
+    );
+  const agent = services.agents.of(target);
+  const { datadir } = await agent.instance(target.instanceId, { signal });
+  const paths = (await agent.stats({ signal })).paths.toSorted(
+    (one, other) => other.path.length - one.path.length,
+  );
+  const diskOf = (file: string) => paths.find(({ path }) => file.startsWith(`${path}/`));
+  const disk = diskOf(datadir);
+  const neededMb = await sizeMb(source, dataBytes);
+  if (disk === undefined || neededMb === null || neededMb <= disk.availableMb) return null;
+  // Agents do not name file systems. Directories of one show the same size.
+  const isOnDisk = (file: string): boolean => {
+    const { usedMb, availableMb } = diskOf(file) ?? disk;
+    return Math.abs(usedMb + availableMb - disk.usedMb - disk.availableMb) <= 2;
+  };
+  const roomMb =
+    disk.availableMb + ((await sizeMb(target, (session) => freedBytes(session, isOnDisk))) ?? disk.usedMb);
+  if (neededMb <= roomMb) return null;
+  return `the copy needs ${String(neededMb)} MiB, but ${disk.path} has at most ${String(roomMb)} MiB for it: free disk space there`;
+}
+
+async function freedBytes(session: SqlSession, isOnDisk: (file: string) => boolean): Promise<number> {
+  const [own = {}] = await session.query(
+    'SELECT SUM(FILE_SIZE) AS bytes, @@log_bin_basename AS logs FROM information_schema.INNODB_TABLESPACES',
+  );
+  if (!isOnDisk(textOf(own, 'logs'))) return numberOf(own, 'bytes');
+  const sizes = [
+    numberOf(own, 'bytes'),
+    ...(await binaryLogs(session)).map(({ bytes }) => bytes),
+    ...(await session.query('SHOW REPLICA STATUS')).map((row) => numberOf(row, 'Relay_Log_Space')),
+  ];
+  return sizes.reduce((sum, bytes) => sum + bytes);
+}

@@ -1,0 +1,106 @@
+import { clusterId, instanceId } from '../../../base/core/ids.ts';
+import { colonAddress } from '../../../base/core/model.ts';
+import { serverSettings } from '../../../base/engines/server-settings.ts';
+import type { SqlSession } from '../../../base/engines/sql.ts';
+import { parallel, serial, type Group, type Step } from '../../jobs/plan.ts';
+import type { Services } from '../../jobs/services.ts';
+import { answerOf } from '../nodes/held-by-others.ts';
+import { restartRetry } from '../nodes/instances.ts';
+import { resizeSteps } from '../resize-cluster/plan.ts';
+import { nodeByNode, restartDeadlineMs, restartNode, restartStep } from '../restarts/steps.ts';
+import type { Context } from '../clusters/orders.ts';
+import type { SetClusterVariableParas, SetClusterVariablePrepared, SettableNode } from './parameters.ts';
+
+interface Order {
+  readonly paras: SetClusterVariableParas;
+  readonly prepared: SetClusterVariablePrepared;
+  readonly shardId: number | null;
+}
+
+/**
+ * Changes all shards in parallel, and within a shard the replicas in sequence and the primary last. If the
+ * variable needs a restart, each node is restarted and must work again before the next one; the primary hands
+ * over its role first. An error undoes the change on all changed nodes.
+ */
+export function setClusterVariablePlan(
+  paras: SetClusterVariableParas,
+  prepared: SetClusterVariablePrepared,
+): Group<Services> {
+  const title = `set ${prepared.variable} in ${prepared.clusterName}`;
+  if (prepared.resize !== undefined)
+    return serial('set_cluster_variable', title, resizeSteps(prepared.resize));
+  return serial('set_cluster_variable', title, [
+    parallel(
+      'nodes',
+      'set it on all nodes',
+      prepared.groups.map((group) => {
+        const order = { paras, prepared, shardId: group.shardId };
+        const steps = nodeByNode(group, (node) => changeSteps(order, node));
+        return serial(group.name, `set it in ${group.name}`, steps);
+      }),
+    ),
+  ]);
+}
+
+function changeSteps(order: Order, node: SettableNode): readonly Step<Services>[] {
+  const change = changeStep(order, node);
+  if (!order.prepared.needsRestart) return [change];
+  return [change, restartStep(targetOf(order, node), { run: { reason: 'change' } })];
+}
+
+const targetOf = ({ prepared, shardId }: Order, node: SettableNode) => ({
+  ...node,
+  clusterId: prepared.clusterId,
+  shardId,
+});
+
+async function onServer<T>(
+  { services, signal }: Context,
+  { prepared }: Order,
+  node: SettableNode,
+  work: (session: SqlSession) => Promise<T>,
+): Promise<T> {
+  const access = await services.catalog.nodeAccess(clusterId(prepared.clusterId), signal);
+  return access[prepared.engine](node, signal, work);
+}
+
+function changeStep(order: Order, node: SettableNode): Step<Services> {
+  const { prepared, paras } = order;
+  const { variable, engine } = prepared;
+  const settings = serverSettings[engine];
+  const title = `${variable} of ${colonAddress(node)}`;
+  return {
+    kind: 'step',
+    key: `node_${String(node.nodeId)}`,
+    title: `set ${title}`,
+    deadlineMs: prepared.needsRestart ? restartDeadlineMs : 60_000,
+    retry: restartRetry,
+    async run(context) {
+      const { type, value } = paras;
+      const valueType = type === undefined ? undefined : type === 'string' ? 'text' : 'number';
+      await onServer(context, order, node, (session) =>
+        settings.changeWhenever(session, variable, { value, valueType }),
+      );
+      return null;
+    },
+    async undo(context) {
+      const { signal } = context;
+      const restored = await answerOf(signal, async () => {
+        await onServer(context, order, node, (session) => settings.restore(session, variable, node.before));
+        return true;
+      });
+      if (restored === null) await restoreStopped(context, order, node);
+      else if (prepared.needsRestart) await restartNode(context, targetOf(order, node), { reason: 'undo' });
+    },
+  };
+}
+
+/** The server may have failed to start because of the new value. */
+async function restoreStopped(context: Context, order: Order, node: SettableNode): Promise<void> {
+  const former = { name: order.prepared.variable, value: node.before.persisted };
+  await restartNode(context, targetOf(order, node), {
+    reason: 'undo',
+    whileStopped: ({ services, signal }) =>
+      services.agents.of(node).restoreSetting(instanceId(node.instanceId), former, { signal }),
+  });
+}

@@ -1,0 +1,45 @@
+import { errorText, KlusterError } from '../../base/core/errors/kluster-error.ts';
+import type { Part } from './parts.ts';
+import { SetupError, progress } from './report.ts';
+import { endInterruption, interruptPrograms } from './run-program.ts';
+
+type Installable = Omit<Part, 'present'> & Partial<Pick<Part, 'present'>>;
+
+const signals = ['SIGINT', 'SIGTERM'] as const;
+
+/**
+ * Installs all parts. Continues after a failure, so that one run reports everything that is missing.
+ * `onlyMissing`: prints only missing parts.
+ * @returns whether all required parts are installed
+ */
+export async function installParts(
+  parts: readonly Installable[],
+  { onlyMissing }: { readonly onlyMissing: boolean },
+): Promise<boolean> {
+  for (const signal of signals) process.on(signal, interruptPrograms);
+  try {
+    let isComplete = true;
+    for (const part of parts) {
+      const isThere = await installPart(part, onlyMissing);
+      isComplete &&= isThere || part.withoutIt !== undefined;
+    }
+    return isComplete;
+  } finally {
+    for (const signal of signals) process.off(signal, interruptPrograms);
+    endInterruption();
+  }
+}
+
+async function installPart(part: Installable, onlyMissing: boolean): Promise<boolean> {
+  try {
+    if (onlyMissing && (await part.present?.())?.isComplete === true) return true;
+    progress(`${part.name}: ${await part.install()}`);
+    return true;
+  } catch (error) {
+    progress(`${part.name}: FAILED: ${errorText(error)}`);
+    if (error instanceof SetupError) progress(`  ${error.advice}`);
+    else if (error instanceof KlusterError) progress(`  ${error.hint}`);
+    if (part.withoutIt !== undefined) progress(`  ${part.withoutIt}`);
+    return false;
+  }
+}

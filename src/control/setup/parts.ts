@@ -1,0 +1,144 @@
+import { lookUpUser } from '../../base/system/engine-user.ts';
+import { enginesDirectory, findEachPostgres } from '../../base/engines/installation/installation.ts';
+import { engineKinds } from '../../base/engines/registry.ts';
+import { installExtension, presentExtension } from './compute-extension.ts';
+import { makeEngineUser } from './engine-user.ts';
+import { installEtcd, presentEtcd } from './etcd.ts';
+import { installMysql, presentMysql } from './mysql.ts';
+import { registerMysql } from './mysql-versions.ts';
+import { installPgbouncer, presentPgbouncer } from './pgbouncer.ts';
+import { installPostgres, newestPresentPostgres, presentPostgres } from './postgres.ts';
+import { unpackPostgres } from './unpacked-postgres.ts';
+
+export interface PartState {
+  readonly isComplete: boolean;
+  readonly text: string;
+}
+
+/** One thing that a machine needs. */
+export interface Part {
+  readonly name: string;
+  readonly present: () => Promise<PartState>;
+  /** @returns one line that describes the installed part */
+  readonly install: () => Promise<string>;
+  /** Features that need this part. If it is set, setup continues when the part cannot be installed. */
+  readonly withoutIt?: string;
+}
+
+export const missing: PartState = { isComplete: false, text: 'missing' };
+
+const describeEngine = ({ version, directory }: { version: string; directory: string }): string =>
+  `${version} in ${directory}`;
+
+const stateOf = (engine: { version: string; directory: string } | undefined): PartState =>
+  engine === undefined ? missing : { isComplete: true, text: describeEngine(engine) };
+
+const describeUser = (uid: number | undefined): string =>
+  uid === undefined ? 'not there, and not needed without root' : `uid ${String(uid)}`;
+
+const users: readonly Part[] = engineKinds.map(({ systemUser: name }) => ({
+  name: `user ${name}`,
+  present: async () => {
+    const user = await lookUpUser(name);
+    if (user === undefined && process.getuid?.() === 0) return missing;
+    return { isComplete: true, text: describeUser(user?.uid) };
+  },
+  install: async () => describeUser((await makeEngineUser(name))?.uid),
+}));
+
+const postgres: Part = {
+  name: 'PostgreSQL',
+  present: async () => {
+    const present = await newestPresentPostgres();
+    return present === undefined
+      ? { isComplete: false, text: 'missing, or older than what this system offers' }
+      : stateOf(present);
+  },
+  install: async () => describeEngine(await installPostgres()),
+};
+
+/** At a start, newer versions are not searched, because apt needs a second for this. */
+const anyPostgres: Part = { ...postgres, present: async () => stateOf(await presentPostgres()) };
+
+/** Replaces the system's PostgreSQL. */
+const ownPostgres: Part = {
+  name: postgres.name,
+  present: () => Promise.resolve({ isComplete: false, text: 'would be unpacked again' }),
+  install: async () => describeEngine(await unpackPostgres(enginesDirectory())),
+};
+
+const extension: Part = {
+  name: 'extension of PostgreSQL',
+  present: async () => {
+    const { isCurrent, text } = await presentExtension();
+    return { isComplete: isCurrent, text };
+  },
+  install: installExtension,
+};
+
+/** The options of `kluster setup`. */
+export interface SetupWish {
+  /** Unpacks PostgreSQL from Debian's packages into the engines directory, also if it exists already. */
+  readonly ownPostgres?: boolean;
+  readonly update?: boolean;
+  readonly mysql?: string;
+  readonly mysqlFrom?: string;
+}
+
+const mysql = ({ update, mysql: version, mysqlFrom }: SetupWish): Part => ({
+  name: 'MySQL',
+  present: async () => stateOf(await presentMysql()),
+  async install() {
+    const engines = enginesDirectory();
+    if (mysqlFrom !== undefined) return describeEngine(await registerMysql(engines, mysqlFrom));
+    const usual = update === true ? 'offered' : 'any';
+    return describeEngine(await installMysql(engines, version === undefined ? usual : { version }));
+  },
+});
+
+/** The managers of an installation elect their leader with it. */
+const etcd: Part = {
+  name: 'etcd',
+  present: async () => stateOf(await presentEtcd()),
+  install: async () => describeEngine(await installEtcd(enginesDirectory())),
+};
+
+const pgbouncer: Part = {
+  name: 'PgBouncer',
+  present: async () => stateOf(await presentPgbouncer()),
+  install: async () => describeEngine(await installPgbouncer(enginesDirectory())),
+  withoutIt: 'Only clusters with poolers need it.',
+};
+
+export function allParts(options: SetupWish): readonly Part[] {
+  const withoutEtcd = 'Only an installation with several managers needs it.';
+  return [
+    ...users,
+    options.ownPostgres === true ? ownPostgres : postgres,
+    extension,
+    mysql(options),
+    { ...etcd, withoutIt: withoutEtcd },
+    pgbouncer,
+  ];
+}
+
+/** Engines named in the configuration of a home; setup does not change them. */
+export interface NamedEngines {
+  readonly mysqlDirectory?: string | undefined;
+  readonly postgresDirectory?: string | undefined;
+}
+
+/** What a machine needs to run clusters. */
+export async function partsOfMachine(named: NamedEngines): Promise<readonly Part[]> {
+  const hasOtherPostgres =
+    named.postgresDirectory === undefined || (await findEachPostgres('originals')).length > 0;
+  return [
+    ...users,
+    ...(named.postgresDirectory === undefined ? [anyPostgres] : []),
+    ...(hasOtherPostgres ? [extension] : []),
+    ...(named.mysqlDirectory === undefined ? [mysql({})] : []),
+  ];
+}
+
+/** Everything that a machine needs to run one of several managers. */
+export const partsOfGroup: readonly Part[] = [etcd];

@@ -1,0 +1,42 @@
+import { quoteIdentifier } from '../../../../base/engines/postgres/quote.ts';
+import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
+import { textOf, type SqlSession } from '../../../../base/engines/sql.ts';
+import type { SelectedTable } from './dump-program.ts';
+
+const featureNotSupported = '0A000';
+
+/** A generated partition depends on its table twice (`compute/src/table/part.h`). */
+const selectStatements = `
+  SELECT format('ALTER TABLE %s SET (partitions = %s)', name, count(*)) AS statement
+    FROM json_array_elements_text($1::json) AS name JOIN pg_inherits ON inhparent = to_regclass(name)
+   GROUP BY name
+  HAVING bool_and((SELECT count(*) > 1 FROM pg_depend
+                    WHERE classid = 'pg_class'::regclass AND objid = inhrelid
+                      AND refclassid = classid AND refobjid = inhparent AND deptype = 'a'))`;
+
+/** The statements that make copies of these tables distributed ones. pg_dump writes ordinary partitions. */
+export async function distributionsOf(
+  session: SqlSession,
+  tables: readonly SelectedTable[],
+): Promise<readonly string[]> {
+  const names = tables.map(({ schema, table }) => `${quoteIdentifier(schema)}.${quoteIdentifier(table)}`);
+  const rows = await session.rows(selectStatements, [JSON.stringify(names)]);
+  return rows.map((row) => textOf(row, 'statement'));
+}
+
+/** Can be repeated. Returns a complaint for each statement that is refused, as it is by an extension before 1.9. */
+export async function distributeAgain(
+  session: SqlSession,
+  statements: readonly string[],
+): Promise<readonly string[]> {
+  const complaints: string[] = [];
+  for (const statement of statements) {
+    try {
+      await session.query(statement);
+    } catch (error) {
+      if (!(error instanceof EngineSqlError) || error.sqlState !== featureNotSupported) throw error;
+      complaints.push(`run this when all compute nodes are updated: ${statement}`);
+    }
+  }
+  return complaints;
+}

@@ -1,0 +1,115 @@
+import type { TableName } from '../../../../base/engines/mysql/user-tables.ts';
+import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import { withMysql } from '../../../../base/engines/mysql/session/connection.ts';
+import { withReadLocks } from '../../../../base/engines/mysql/table-digest.ts';
+import { quoteIdentifier } from '../../../../base/engines/postgres/quote.ts';
+import { readShardedTables, type ShardedTable } from '../../../../base/engines/postgres/sharded-tables.ts';
+import { withTextSession } from '../../../../base/engines/postgres/text-session.ts';
+import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
+import type { SqlAddress, SqlSession } from '../../../../base/engines/sql.ts';
+import { sleep } from '../../../../base/core/timing.ts';
+import type { SelectedTable } from './dump-program.ts';
+
+/** The primary of a shard. */
+interface Primary extends SqlAddress {
+  readonly id: number;
+}
+
+export interface SnapshotSource {
+  readonly compute: SqlAddress & { readonly database: string };
+  readonly primaries: readonly Primary[];
+}
+
+/** ER_LOCK_WAIT_TIMEOUT */
+const lockTimeout = 1205;
+const attempts = 20;
+/** In ms; applications can finish their transactions meanwhile. */
+const againMs = 2000;
+
+/**
+ * Opens a session of a compute node that reads all rows as they were at one moment, on all shards. If the tables are
+ * on several shards, nobody can write to them for the time that it takes to open one snapshot per shard.
+ * @throws KlusterError copied_table_busy
+ */
+export async function withSnapshot<T>(
+  { compute, primaries }: SnapshotSource,
+  wanted: readonly SelectedTable[],
+  signal: AbortSignal,
+  work: (session: SqlSession, tables: readonly SelectedTable[]) => Promise<T>,
+): Promise<T> {
+  const nameOf = (schema: string, table: string): string => JSON.stringify([schema, table]);
+  const names = new Set(wanted.map(({ schema, table }) => nameOf(schema, table)));
+  const places = (await readShardedTables(compute, signal, compute.database)).filter(({ schema, name }) =>
+    names.has(nameOf(schema, name)),
+  );
+  const locks = locksFor(places, primaries);
+  return withTextSession(compute, signal, async (session) => {
+    await refuseViews(session);
+    for (let attempt = 1; !(await open(session, { places, locks }, signal)); attempt += 1) {
+      if (attempt === attempts)
+        throw new KlusterError('copied_table_busy', 'transactions of several seconds write to the tables');
+      await sleep(againMs, signal);
+    }
+    return work(
+      session,
+      places.map(({ schema, name }) => ({ schema, table: name, hasRows: true })),
+    );
+  });
+}
+
+/**
+ * The owner of a table can replace it by a view at any moment. Its functions must not run with the rights of this
+ * session. Older minor versions do not have the setting.
+ */
+async function refuseViews(session: SqlSession): Promise<void> {
+  await session.rows(
+    "SELECT set_config(name, 'view', false) FROM pg_settings WHERE name = 'restrict_nonsystem_relation_kind'",
+  );
+}
+
+interface Lock {
+  readonly primary: Primary;
+  readonly tables: readonly TableName[];
+}
+
+/** Locks for the tables on each shard. One shard needs none: its snapshot is of one moment anyway. */
+function locksFor(places: readonly ShardedTable[], primaries: readonly Primary[]): readonly Lock[] {
+  if (new Set(places.map(({ shard }) => shard)).size < 2) return [];
+  return primaries.flatMap((primary) => {
+    const tables = places.filter(({ shard }) => shard === 'all' || shard === primary.id);
+    return tables.length === 0 ? [] : [{ primary, tables }];
+  });
+}
+
+/** Opens the snapshot of each shard. False if transactions of others did not end in time. */
+async function open(
+  session: SqlSession,
+  { places, locks }: { readonly places: readonly ShardedTable[]; readonly locks: readonly Lock[] },
+  signal: AbortSignal,
+): Promise<boolean> {
+  await session.query('BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY');
+  const tables = places.map(({ schema, name }) => `ONLY ${quoteIdentifier(schema)}.${quoteIdentifier(name)}`);
+  // Waits for migrations first: a snapshot cannot read a table that one of them has changed meanwhile.
+  for (const table of tables) await session.query(`LOCK TABLE ${table} IN ACCESS SHARE MODE`);
+  try {
+    await withLocks(locks, signal, async () => {
+      for (const table of tables) await session.query(`SELECT 1 FROM ${table} LIMIT 1`);
+    });
+    return true;
+  } catch (error) {
+    if (!(error instanceof EngineSqlError) || error.errno !== lockTimeout) throw error;
+    await session.query('ROLLBACK');
+    return false;
+  }
+}
+
+async function withLocks(
+  [first, ...others]: readonly Lock[],
+  signal: AbortSignal,
+  work: () => Promise<void>,
+): Promise<void> {
+  if (first === undefined) return work();
+  await withMysql(first.primary, signal, (session) =>
+    withReadLocks(session, first.tables, () => withLocks(others, signal, work)),
+  );
+}

@@ -1,0 +1,96 @@
+import Type from 'typebox';
+import { defineOperation } from '../../../../agent/operations/operation.ts';
+import { decidedToCommit } from '../../../../control/catalog/logs/commit-log.ts';
+import { metadataDatabaseName } from '../../../../control/catalog/database/database.ts';
+import { furthest, readDefinitions, readSequences } from '../../../../control/catalog/logs/definitions.ts';
+import { withPastServer, type PastServer } from '../../agent/operations/past-server.ts';
+import { BackupPlace } from '../../core/operations.ts';
+import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import { parseBranchName } from '../../../../base/core/global-transaction.ts';
+import { clusterId } from '../../../../base/core/ids.ts';
+import { quoteIdentifier } from '../../../../base/engines/mysql/session/quote.ts';
+import { decidedThen, findCut, planCut } from './find-cut.ts';
+import { CutShard } from '../../missions/restore/past-of-cluster.ts';
+import {
+  imagesInUse,
+  readPastDrops,
+  readPastMoves,
+  readPastShards,
+  readWasStandby,
+} from '../../missions/restore/past-shards.ts';
+
+/**
+ * In µs; maximum difference between the clocks of two machines. Rows of a moment may contain values that
+ * another clock created later.
+ */
+const clockDifferenceUs = 60_000_000;
+
+/**
+ * Replays logs after the restored time as far as they exist. They may be damaged or missing, which must not
+ * prevent the restore.
+ */
+async function replayAhead(server: PastServer, until: number, signal: AbortSignal): Promise<void> {
+  try {
+    await server.replayUntil(until);
+  } catch (error) {
+    signal.throwIfAborted();
+    if (!(error instanceof KlusterError)) throw error;
+  }
+}
+
+/**
+ * Reads the metadata of a cluster at a given time. They are restored on a temporary server that accepts no
+ * other clients.
+ */
+export const readPast = defineOperation({
+  name: 'read-past',
+  request: Type.Object({
+    /** The metadata server whose machine and accounts are used. */
+    instanceId: Type.String(),
+    place: BackupPlace,
+    image: Type.String(),
+    /** In µs since 1970. */
+    until: Type.Integer(),
+    cluster: Type.Object({ id: Type.Integer(), name: Type.String() }),
+    /** Names of prepared branches. */
+    branches: Type.Array(Type.String()),
+    /** Shards of the backup. The logs of those in use must end so that no transaction is restored partially. */
+    shards: Type.Array(CutShard),
+  }),
+  // Not the instance alone: a restore would wait for the end of a backup, or of its test.
+  subject: ({ instanceId }) => `past of ${instanceId}`,
+  run(context, request) {
+    const { signal } = context;
+    const { until, cluster, branches, shards } = request;
+    return withPastServer(context, request, async (server) => {
+      const { session, withPlace } = server;
+      await session.query(`USE ${quoteIdentifier(metadataDatabaseName)}`);
+      const named = branches.flatMap((name) => {
+        const transaction = parseBranchName(name);
+        return transaction === undefined ? [] : [{ name, transaction }];
+      });
+      const transactions = named.map(({ transaction }) => transaction);
+      const decided = new Set(await decidedToCommit(session, cluster.name, transactions));
+      const definitions = await readDefinitions(session, cluster.name, clusterId(cluster.id));
+      const moves = await readPastMoves(session, cluster.id, definitions.log);
+      const drops = await readPastDrops(session, cluster.id);
+      const wasStandby = await readWasStandby(session, cluster.id);
+      const used =
+        shards.length === 0 ? [] : imagesInUse(shards, await readPastShards(session, cluster.id), moves);
+      const planned = await planCut({ cluster: cluster.name, shards: used, until, withPlace }, signal);
+      const decidedRecently = await decidedThen(session, planned);
+      await replayAhead(server, until + clockDifferenceUs, signal);
+      const later = await readSequences(session, clusterId(cluster.id));
+      return {
+        ...(await findCut(session, planned, decidedRecently, signal)),
+        commits: named.filter(({ transaction }) => decided.has(transaction)).map(({ name }) => name),
+        definitions: { ...definitions, sequences: furthest(definitions.sequences, later) },
+        versions: planned.shards.map(({ version }) => version),
+        used: used.map(({ shard }) => shard),
+        moves,
+        drops,
+        wasStandby,
+      };
+    });
+  },
+});

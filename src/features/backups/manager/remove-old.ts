@@ -1,0 +1,95 @@
+import type { Backup } from '../../../control/catalog/backups/backups.ts';
+import { jobsUnderLock } from '../../../control/catalog/jobs.ts';
+import type { Sql } from '../../../control/catalog/database/sql.ts';
+import { runOnce } from '../../../base/client/agent-operation.ts';
+import { descriptionFolder } from '../../../base/core/backups/folders.ts';
+import { leftBackups } from '../../../base/core/backups/retention.ts';
+import { installationName } from '../../../base/core/trust/seal.ts';
+import { backupLock } from '../../../base/core/backups/lock.ts';
+import type { Services } from '../../../control/jobs/services.ts';
+import { describeBackups } from '../missions/backup/describe.ts';
+
+/**
+ * Deletes backups that are no longer needed. The files are deleted before the record, so that no unknown
+ * files remain.
+ */
+export async function removeOldBackups(services: Services, signal: AbortSignal): Promise<void> {
+  const { database, backups, backupKeys, backupRetentions, clusters } = services.catalog;
+  const { all, names } = await database.read(
+    async (sql) => ({
+      all: await withDays(services, sql),
+      names: new Set((await clusters.list(sql)).map(({ name }) => name)),
+    }),
+    signal,
+  );
+  const left = leftBackups(all, names, new Date());
+  for (const clusterName of new Set(left.map((backup) => backup.clusterName))) {
+    const old = left.filter((backup) => backup.clusterName === clusterName);
+    // A job may be reading these files, or storing others in the same folders. The next call removes them.
+    if (await database.read((sql) => areInUse(services, sql, old), signal)) continue;
+    const kept = all.filter((backup) => backup.clusterName === clusterName && !old.includes(backup));
+    if (kept.length > 0) await describeBackups({ services, signal }, kept);
+    await removeFiles(services, { clusterName, old, kept }, signal);
+    await database.write(async (sql) => {
+      for (const backup of old) await backups.remove(sql, backup);
+      const [first] = old;
+      if (kept.length > 0 || first === undefined) return;
+      await backupKeys.remove(sql, first.clusterId);
+      await backupRetentions.remove(sql, first.clusterId);
+    }, signal);
+    services.logger.info({ cluster: clusterName, backups: old.length }, 'old backups were removed');
+  }
+}
+
+async function withDays(
+  { catalog: { backups, backupRetentions } }: Services,
+  sql: Sql,
+): Promise<readonly (Backup & { readonly days: number })[]> {
+  const all = [];
+  for (const backup of await backups.list(sql))
+    all.push({ ...backup, days: (await backupRetentions.of(sql, backup.clusterId)).days });
+  return all;
+}
+
+async function areInUse({ catalog }: Services, sql: Sql, [first]: readonly Backup[]): Promise<boolean> {
+  if (first === undefined) return false;
+  const id = first.clusterId;
+  const jobs = await jobsUnderLock(sql, backupLock(id));
+  return jobs.length > 0 || (await catalog.backups.beingRestored(sql)).has(id);
+}
+
+interface Removal {
+  readonly clusterName: string;
+  readonly old: readonly Backup[];
+  /** The remaining backups of the cluster. */
+  readonly kept: readonly Backup[];
+}
+
+async function removeFiles(
+  services: Services,
+  { clusterName, old, kept }: Removal,
+  signal: AbortSignal,
+): Promise<void> {
+  const { catalog, installationSecret: secret, metadata } = services;
+  const own = `${installationName(secret)}/${clusterName}`;
+  for (const storage of new Set(old.map((backup) => backup.storage))) {
+    const place = await catalog.database.read((sql) => catalog.backupStorages.find(sql, storage), signal);
+    // The storage is no longer registered, so its address is unknown.
+    if (place === undefined) continue;
+    const needed = new Set(
+      kept.filter((backup) => backup.storage === storage).flatMap(({ images }) => images.map(folderOfImage)),
+    );
+    const series = old
+      .filter((backup) => backup.storage === storage)
+      .flatMap(({ images }) => images.map(folderOfImage))
+      // The first folder of the metadata is shared with other clusters.
+      .filter((folder) => folder.startsWith(`${own}/`) && !needed.has(folder));
+    const folders =
+      needed.size === 0 ? [own, descriptionFolder(services, clusterName)] : [...new Set(series)];
+    const sealedAddress = metadata.operations.seal('vault-address', JSON.stringify(place.address));
+    const order = { name: 'remove-backups', kind: 'remove-backups', request: { sealedAddress, folders } };
+    await runOnce(metadata.operations, order, signal);
+  }
+}
+
+const folderOfImage = ({ folder }: Backup['images'][number]): string => folder;

@@ -1,0 +1,52 @@
+import type { Logger } from 'pino';
+import type { ScheduledCluster } from '../../../control/catalog/backups/backups.ts';
+import { latestBeginning } from '../core/daily-window.ts';
+import { errorText } from '../../../base/core/errors/kluster-error.ts';
+import type { ClusterId, JobId } from '../../../base/core/ids.ts';
+import { ownJob, type JobSubmission } from '../../../control/jobs/directory.ts';
+
+export interface ScheduleOptions {
+  readonly logger: Logger;
+  readonly clusters: (signal: AbortSignal) => Promise<readonly ScheduledCluster[]>;
+  /** Whether binary logs of a cluster were lost before they were stored. */
+  readonly hasGap: (cluster: ClusterId) => boolean;
+  readonly submit: (submission: JobSubmission) => Promise<JobId>;
+}
+
+/** In ms; pause after a failed or cancelled backup. */
+const againMs = 3_600_000;
+
+/**
+ * Whether a cluster needs a backup now. It needs one per time window; if a window was missed, as soon as
+ * possible. It needs one at once if the last backup cannot be restored, or if logs after it are missing.
+ */
+export function isDue(cluster: ScheduledCluster, hasGap: boolean, now: Date): boolean {
+  const { period, backedUpAt, attemptedAt, lacksShard, trial } = cluster;
+  const isDamaged = trial !== null && trial.error !== '';
+  const isOfUse = !hasGap && !lacksShard && !isDamaged;
+  if (isOfUse && backedUpAt >= latestBeginning(period, now)) return false;
+  // An attempt before the last backup is the one that made this backup.
+  if (attemptedAt === null || attemptedAt <= backedUpAt) return true;
+  return now.getTime() - attemptedAt.getTime() >= againMs;
+}
+
+/**
+ * Submits daily backups for all clusters that have at least one backup. The first one is made by an operator.
+ */
+export async function submitDueBackups(
+  { logger, clusters, hasGap, submit }: ScheduleOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const found = await clusters(signal);
+  for (const cluster of found.filter((one) => isDue(one, hasGap(one.id), new Date()))) {
+    const paras = { cluster_id: String(cluster.id), storage: cluster.storage };
+    // An error of one cluster must not stop the backups of others.
+    await submit(ownJob('manual_backup_cluster', paras)).catch((error: unknown) => {
+      signal.throwIfAborted();
+      logger.warn(
+        { cluster: cluster.id, reason: errorText(error) },
+        'a daily backup is tried again in a minute',
+      );
+    });
+  }
+}

@@ -1,0 +1,169 @@
+import { Parse } from 'typebox/value';
+import { valuesField } from '../../../../base/core/user-values.ts';
+import { CopiedTables } from '../../core/operations.ts';
+import { shownTables, tablesText, type NamedTables } from '../../../../base/core/parameters/table-name.ts';
+import { runOperation, type OperationHost } from '../../../../base/client/agent-operation.ts';
+import { errorText, KlusterError, userValuesOf } from '../../../../base/core/errors/kluster-error.ts';
+import { clusterId, type ClusterId } from '../../../../base/core/ids.ts';
+import { colonAddress, type ComputeNode } from '../../../../base/core/model.ts';
+import type { SqlSession } from '../../../../base/engines/sql.ts';
+import type { Step } from '../../../../control/jobs/plan.ts';
+import type { Services } from '../../../../control/jobs/services.ts';
+import { readClusterAccounts } from '../../../../control/missions/nodes/accounts.ts';
+import type { Context } from '../../../../control/missions/clusters/orders.ts';
+import {
+  databaseOf,
+  onCompute,
+  servingComputeNode,
+} from '../../../../control/missions/clusters/compute-session.ts';
+import type { LogicalRestorePrepared, RestoredItem } from './prepared.ts';
+import {
+  makeWay,
+  partsOf,
+  removeTables,
+  renameTables,
+  tablesOf,
+  type FoundTable,
+} from './restored-tables.ts';
+
+const deadlineMs = 24 * 3_600_000;
+
+interface Copying {
+  readonly prepared: LogicalRestorePrepared;
+  /** The temporary cluster with the restored state. */
+  readonly past: (context: Context) => ClusterId;
+  /** The ids that its shards had in the backup, in their order. */
+  readonly pastShards: (context: Context) => readonly number[];
+  readonly item: RestoredItem;
+}
+
+/** A table that cannot be restored does not stop the others: it is reported at the end. */
+export function copyStep(key: string, copying: Copying): Step<Services> {
+  const { from } = copying.item;
+  return {
+    kind: 'step',
+    key,
+    title: `restore ${shownTables(from)}`,
+    weight: 4,
+    deadlineMs,
+    async run(context) {
+      const target = clusterId(copying.prepared.target);
+      const comp = await servingComputeNode(context, target);
+      const host = colonAddress(comp);
+      try {
+        return { host, error: null, complaints: await copy(context, copying, comp) };
+      } catch (error) {
+        context.signal.throwIfAborted();
+        return { host, error: errorText(error), ...valuesField(userValuesOf(error)) };
+      }
+    },
+  };
+}
+
+/** @returns what psql has said about definitions, with their statements and the rows that violate them */
+async function copy(
+  context: Context,
+  { prepared, past, pastShards, item }: Copying,
+  to: ComputeNode,
+): Promise<readonly string[]> {
+  const { services, signal } = context;
+  const { from: name, to: wanted } = item;
+  const restored = past(context);
+  const source = await servingComputeNode(context, restored);
+  const [there, here] = await Promise.all([
+    readClusterAccounts(services, restored, signal),
+    readClusterAccounts(services, to.clusterId, signal),
+  ]);
+  const { tables, parts } = await onCompute(context, source, name.database, async (session) => {
+    await renameTables(session, item, signal);
+    const renamed = await tablesOf(session, wanted);
+    return { tables: renamed, parts: await partsOf(session, renamed) };
+  });
+  const host = services.agents.of(to);
+  const key = `tables-${String(context.jobId)}-${context.path.replaceAll('/', '.')}`;
+  const onTarget = (work: (session: SqlSession) => Promise<void>): Promise<void> =>
+    onCompute(context, to, wanted.database, work);
+  // After an interruption, existing tables may come from an earlier attempt of this step.
+  if (!(await isKnown(host, key, signal)))
+    await onTarget((session) =>
+      makeWay(session, wanted, { names: [...tables, ...parts], owner: here.application.user }),
+    );
+  const passwords = { from: there.compute_superuser.password, to: here.compute_superuser.password };
+  const request = {
+    from: databaseOf(source, there.compute_superuser.user, name.database),
+    to: databaseOf(to, here.compute_superuser.user, wanted.database),
+    sealedPasswords: host.seal('operation-passwords', JSON.stringify(passwords)),
+    schema: wanted.schema,
+    table: wanted.table,
+    tables: tables.map((table) => ({ ...table })),
+    shards: await shardNumbers(context, { ...prepared, sourceShards: pastShards(context) }, restored),
+  };
+  try {
+    const operation = { key, kind: 'copy-tables', request, onProgress: context.work };
+    const { complaints } = Parse(CopiedTables, await runOperation(host, operation, signal));
+    await onTarget((session) => requireThere(session, wanted, tables));
+    // E.g. a foreign key to a table that was not restored.
+    if (complaints.length > 0)
+      await context.note(
+        `${tablesText(wanted)} may lack definitions: the output of the step ${context.path} has the errors`,
+      );
+    return complaints;
+  } catch (error) {
+    signal.throwIfAborted();
+    await host.removeOperation(key, { signal });
+    // Somebody else has created a table with this name meanwhile.
+    const isForeign = error instanceof KlusterError && error.kind === 'restored_table_exists';
+    if (!isForeign) await onTarget((session) => removeTables(session, tables));
+    throw error;
+  }
+}
+
+async function isKnown(host: OperationHost, key: string, signal: AbortSignal): Promise<boolean> {
+  try {
+    await host.operation(key, { signal });
+    return true;
+  } catch (error) {
+    if (error instanceof KlusterError && error.kind === 'operation_not_found') return false;
+    throw error;
+  }
+}
+
+/** @throws KlusterError program_failed */
+async function requireThere(
+  session: SqlSession,
+  wanted: NamedTables,
+  tables: readonly FoundTable[],
+): Promise<void> {
+  const name = ({ schema, table }: FoundTable): string =>
+    tablesText({ database: wanted.database, schema, table });
+  const there = new Set((await tablesOf(session, wanted)).map(name));
+  // A view may need tables that are not restored.
+  const missing = tables
+    .filter(({ hasRows }) => hasRows)
+    .map(name)
+    .filter((one) => !there.has(one));
+  if (missing.length > 0)
+    throw new KlusterError('program_failed', `${missing.join(', ')} could not be defined`);
+}
+
+/**
+ * A table returns to its former shard if that shard belongs to the target cluster. Otherwise the tables are
+ * distributed.
+ */
+async function shardNumbers(
+  { services, signal }: Context,
+  { target, sourceShards }: { readonly target: number; readonly sourceShards: readonly number[] },
+  restored: ClusterId,
+): Promise<Record<string, string>> {
+  const { database, shards } = services.catalog;
+  const [there, here] = await database.read(
+    async (sql) => [await shards.list(sql, restored), await shards.listFull(sql, clusterId(target))],
+    signal,
+  );
+  const pairs = there.flatMap(({ id }, index) => {
+    const same = here.find((shard) => shard.id === sourceShards[index]);
+    const found = same ?? here[index % here.length];
+    return found === undefined ? [] : [[String(id), String(found.id)] as const];
+  });
+  return Object.fromEntries(pairs);
+}

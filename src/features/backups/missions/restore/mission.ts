@@ -1,0 +1,211 @@
+import Type from 'typebox';
+import { Check } from 'typebox/value';
+import type { Backup } from '../../../../control/catalog/backups/backups.ts';
+import { shardImages } from '../../../../base/core/backups/description.ts';
+import { restoreTimeText } from '../../../../base/core/backups/restore-time.ts';
+import { KlusterError, violationsError } from '../../../../base/core/errors/kluster-error.ts';
+import { clusterId } from '../../../../base/core/ids.ts';
+import { identifier, moment } from '../../../../base/core/parameters/fields.ts';
+import { parseTime, timeRule, zoneHint } from '../../../../base/core/parameters/time.ts';
+import { readUserTables } from '../../../../base/engines/mysql/user-tables.ts';
+import { defineMission } from '../../../../control/jobs/mission.ts';
+import { parallel, pointOfNoReturn, serial } from '../../../../control/jobs/plan.ts';
+import type { Services } from '../../../../control/jobs/services.ts';
+import {
+  admitChange,
+  requireWholeCluster,
+  type ShapeRules,
+} from '../../../../control/missions/clusters/admit-change.ts';
+import type { Context } from '../../../../control/missions/clusters/orders.ts';
+import {
+  compsToUpdate,
+  updateComputeNodes,
+} from '../../../../control/missions/clusters/update-compute-nodes.ts';
+import type { WholeCluster } from '../../../../control/missions/clusters/whole-cluster.ts';
+import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
+import { awaitArchive, latestRestorable, longestWaitMs } from './archive-step.ts';
+import { chooseBackup, restoreCode, restoreViolation as violation } from './choose-backup.ts';
+import { fetchStep, serveSteps, takeOutStep } from './data-steps.ts';
+import { followDefinitions, mirrorToSpare, setSpareAside } from './definition-steps.ts';
+import { clearDatabases, clearShards } from './leftover-steps.ts';
+import { cutStep, defineStep, endInDoubtStep } from './metadata-steps.ts';
+import { requireShardCount } from './placement.ts';
+import { restorePrepared, type RestorePrepared } from './prepared.ts';
+import { primaryTimeOf } from './primary-time.ts';
+
+const codes = { missing: 70_516, invalid: 70_516 };
+
+const clusterRestoreParas = Type.Object({
+  src_cluster_id: identifier({
+    description: 'The cluster that was backed up. It may be deleted already.',
+    alsoDeleted: true,
+    codes,
+    example: '1',
+  }),
+  dst_cluster_id: identifier({
+    description:
+      'An empty cluster that gets the data. It needs at least as many shards as the other one had.',
+    codes,
+    example: '2',
+  }),
+  restore_time: moment({
+    description: 'The time to restore, in UTC or as ISO 8601 with an offset. Later commits are left out.',
+    codes,
+    example: '2026-12-17 12:00:00',
+  }),
+});
+
+type ClusterRestoreParas = Type.Static<typeof clusterRestoreParas>;
+
+/** Restores a cluster at a given time into an empty cluster. */
+export const clusterRestore = defineMission<Services>()({
+  jobType: 'cluster_restore',
+  aliases: [],
+  touches: 'named clusters',
+  summary: 'Restore a cluster as it was at a given time, into an empty cluster',
+  paras: clusterRestoreParas,
+  prepared: restorePrepared,
+  example: { src_cluster_id: '1', dst_cluster_id: '2', restore_time: '2026-12-17 12:00:00' },
+  doneText: 'restore cluster successfully',
+  async admit(services, paras) {
+    await backupFor(services, paras);
+    return admitChange(services, rulesOf(services, paras));
+  },
+  prepare: prepareRestore,
+  plan: (_, prepared) =>
+    serial('cluster_restore', `restore ${prepared.source.name} into ${prepared.target.name}`, [
+      awaitArchive(prepared),
+      cutStep(prepared),
+      takeOutStep(prepared),
+      parallel(
+        'data',
+        'fetch the data',
+        prepared.shards.map((shard) => fetchStep(prepared, shard)),
+      ),
+      endInDoubtStep(prepared),
+      parallel(
+        'serve',
+        'put the shards into service',
+        prepared.shards.map((shard) => serveSteps(prepared, shard)),
+      ),
+      // The steps of a job must not change while it runs, also not by an update of Kluster.
+      ...(prepared.images === undefined ? [] : [clearShards(prepared)]),
+      ...setSpareAside(prepared),
+      pointOfNoReturn,
+      defineStep(prepared),
+      followDefinitions(prepared),
+      ...mirrorToSpare(prepared),
+      updateComputeNodes(prepared.comps),
+      ...(prepared.clearsDatabases === true ? [clearDatabases(prepared)] : []),
+    ]),
+  attachment(job) {
+    const { paras, prepared, steps, error } = job;
+    const primaryTime = primaryTimeOf(job);
+    const decided = Check(restorePrepared, prepared) ? prepared : null;
+    const earliest = decided?.earliest;
+    const latest = latestRestorable(steps);
+    return {
+      // Consoles read its error_info while the job runs.
+      memo_info: {
+        error_info: error?.message ?? '',
+        restore_time: decided === null ? (paras['restore_time'] ?? '') : restoreTimeText(decided.until),
+        ...(primaryTime !== undefined && { primary_time: primaryTime }),
+        ...(earliest !== undefined && { earliest_restore_time: restoreTimeText(earliest) }),
+        ...(latest !== undefined && { latest_restore_time: restoreTimeText(latest) }),
+      },
+    };
+  },
+});
+
+interface Chosen {
+  readonly until: number;
+  readonly backup: Backup;
+  readonly oldest: Backup;
+}
+
+/**
+ * Chooses the time and the backup to start from.
+ * @throws KlusterError invalid_parameters with the possible times
+ */
+async function backupFor({ catalog }: Services, paras: ClusterRestoreParas): Promise<Chosen> {
+  const { src_cluster_id: source, restore_time: text } = paras;
+  const until = parseTime(text);
+  if (until === undefined) throw violationsError([violation('restore_time', text, timeRule)]);
+  if (until > (Date.now() + longestWaitMs) * 1000)
+    throw violationsError([
+      violation('restore_time', text, `must be at most ten minutes in the future${zoneHint(text)}`),
+    ]);
+  const backups = await catalog.database.read((sql) => catalog.backups.list(sql, clusterId(source)));
+  const backup = chooseBackup(backups, source, until);
+  return { until, backup, oldest: backups.at(-1) ?? backup };
+}
+
+function rulesOf({ catalog }: Services, paras: ClusterRestoreParas): ShapeRules {
+  const { src_cluster_id: source, dst_cluster_id: target } = paras;
+  return {
+    clusterId: target,
+    codes: { unknown: restoreCode, withoutMemo: restoreCode },
+    others: source === target ? [violation('dst_cluster_id', target, 'must be another cluster')] : [],
+    async check({ cluster }, sql) {
+      if (!(await catalog.clusterLogs.hasDefinitions(sql, cluster.name))) return [];
+      return [violation('dst_cluster_id', target, `must be an empty cluster: ${cluster.name} has objects`)];
+    },
+  };
+}
+
+async function prepareRestore(context: Context, paras: ClusterRestoreParas): Promise<RestorePrepared> {
+  const { services, signal } = context;
+  const { until, backup, oldest } = await backupFor(services, paras);
+  const whole = await requireWholeCluster(services, rulesOf(services, paras), signal);
+  const { cluster, comps } = whole;
+  const metadata = backup.images.find(({ shardId }) => shardId === 0);
+  if (metadata === undefined)
+    throw new KlusterError('metadata', `backup ${String(backup.job)} is incomplete`);
+  const source = { id: backup.clusterId, name: backup.clusterName };
+  const target = { id: cluster.id, name: cluster.name };
+  requireShardCount(
+    { source, target },
+    { needed: await lastingShards(context, oldest), found: whole.shards.length },
+  );
+  await requireNoTables(context, whole);
+  const images = shardImages(backup);
+  const shards = whole.shards.flatMap(({ id, name }, index) => {
+    const image = images[index];
+    return image === undefined ? [] : [{ id, name, image }];
+  });
+  return {
+    source,
+    ...(backup.importedId === null ? {} : { importedId: backup.importedId }),
+    isEncrypted: backup.isEncrypted,
+    target,
+    storage: backup.storage,
+    until,
+    earliest: oldest.takenAt.getTime() * 1000,
+    images: [...images],
+    clearsDatabases: true,
+    shards,
+    spare: whole.shards.slice(shards.length).map(({ id }) => id),
+    metadata,
+    comps: compsToUpdate(comps),
+  };
+}
+
+/** The number of shards that the cluster has had from its oldest backup until now: every restore needs them. */
+async function lastingShards({ services, signal }: Context, oldest: Backup): Promise<number> {
+  const { database, shards } = services.catalog;
+  const now = await database.read((sql) => shards.listFull(sql, oldest.clusterId), signal);
+  return now.filter(({ id }) => oldest.images.some(({ shardId }) => shardId === id)).length;
+}
+
+async function requireNoTables(
+  { services, signal }: Context,
+  { cluster, shards }: WholeCluster,
+): Promise<void> {
+  for (const { id, name } of shards) {
+    const now = await readShard(services, id, signal);
+    const [table] = await now.access.mysql(now.primary, signal, readUserTables);
+    if (table === undefined) continue;
+    const found = `${name} has ${table.database}.${table.table}`;
+    throw violationsError([violation('dst_cluster_id', cluster.id, `must be an empty cluster: ${found}`)]);
+  }
+}

@@ -1,0 +1,161 @@
+import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import { LogReader, type LogHead } from '../../../../base/core/binary-log/log-reader.ts';
+import { GtidSet } from '../../../../base/core/gtid-set.ts';
+import { Budget } from '../budget.ts';
+import { freeBuffer } from '../../../../base/vault/free-buffer.ts';
+import { getSealed, putSealed, type SealedFolder } from '../sealed-folder.ts';
+import { logsOfPieces, type ArchivedLog, type LogInHistory } from './archived-log.ts';
+import { withCloned } from './cloned-gtids.ts';
+import { parsePieceName, pieceName, type LogPiece } from './log-piece.ts';
+import { isRelayServer } from './relay-server.ts';
+
+const headsAtOnce = 8;
+const usualHeadBytes = 4096;
+/** A restore reads pieces in the manager, which needs a little more memory than this. */
+const defaultPieceBytes = 4 * 1024 * 1024;
+
+/** Place of the logs of one shard. */
+export interface LogPlace extends SealedFolder {
+  /** Maximum size of an object in bytes of the log; default 4 MiB. Earlier versions stored up to 16 MiB. */
+  readonly pieceBytes?: number;
+}
+
+/** Relative to the folder of the shard. */
+const currentName = 'logs/current';
+const currentRelayName = 'logs/current-relay';
+const clonedName = (server: string): string => `logs/cloned/${server}`;
+const nameOf = (piece: LogPiece): string => `logs/${pieceName(piece)}`;
+
+/** Reads and writes pieces of logs. */
+export class LogStore {
+  readonly #place: LogPlace;
+  /** From the last `history`, by name of the first piece. */
+  #heads = new Map<string, LogHead>();
+
+  constructor(place: LogPlace) {
+    this.#place = place;
+  }
+
+  get pieceBytes(): number {
+    return this.#place.pieceBytes ?? defaultPieceBytes;
+  }
+
+  async pieces(signal: AbortSignal): Promise<readonly LogPiece[]> {
+    const objects = await this.#place.vault.list(`${this.#place.folder}/logs`, signal);
+    return objects.flatMap(({ name }) => parsePieceName(name) ?? []);
+  }
+
+  async logs(signal: AbortSignal): Promise<readonly ArchivedLog[]> {
+    return logsOfPieces(await this.pieces(signal));
+  }
+
+  /** All logs with their headers; enough to plan a replay. */
+  async history(signal: AbortSignal): Promise<readonly LogInHistory[]> {
+    const logs = await this.logs(signal);
+    const [current, relay] = [await this.current(signal), await this.#text(currentRelayName, signal)];
+    const cloned = await this.#cloned(logs, signal);
+    const found: LogInHistory[] = [];
+    // A head is only checked together with its whole piece, so large pieces are read one by one.
+    const memory = new Budget(this.pieceBytes);
+    const heads = new Map<string, LogHead>();
+    const withHead = async (log: ArchivedLog): Promise<LogInHistory> => {
+      const [piece] = log.pieces;
+      if (piece === undefined) throw new RangeError('a log without pieces');
+      const head = this.#heads.get(nameOf(piece)) ?? (await this.#head(piece, memory, signal));
+      heads.set(nameOf(piece), head);
+      const role = { isCurrent: log.server === current, isCurrentRelay: log.server === relay };
+      // The archiver writes the heads of relay logs itself.
+      const isHeadWhole = isRelayServer(log.server) && cloned.size > 0;
+      const before = cloned.get(log.server);
+      const read = { ...log, ...role, head, isHeadWhole };
+      return before === undefined ? read : withCloned(read, before);
+    };
+    for (let first = 0; first < logs.length; first += headsAtOnce)
+      found.push(...(await Promise.all(logs.slice(first, first + headsAtOnce).map(withHead))));
+    this.#heads = heads;
+    return found;
+  }
+
+  /** UUID of the server that is archived now or was archived last; null if there was none. */
+  async current(signal: AbortSignal): Promise<string | null> {
+    return this.#text(currentName, signal);
+  }
+
+  async setCurrent(server: string, signal: AbortSignal): Promise<void> {
+    await putSealed(this.#place, currentName, Buffer.from(server), signal);
+  }
+
+  /** Stores the transactions that a server had before its first log. */
+  async setCloned(server: string, cloned: GtidSet, signal: AbortSignal): Promise<void> {
+    // With a line end, because the set may be empty.
+    const text = `${cloned.toString()}\n`;
+    if ((await this.#text(clonedName(server), signal)) === text) return;
+    await putSealed(this.#place, clonedName(server), Buffer.from(text), signal);
+  }
+
+  /** Names the relay logs that are being archived; see `relayServer`. */
+  async setCurrentRelay(server: string, signal: AbortSignal): Promise<void> {
+    await putSealed(this.#place, currentRelayName, Buffer.from(server), signal);
+  }
+
+  /** Name of a log for messages. */
+  shownName({ server, number }: Pick<LogPiece, 'server' | 'number'>): string {
+    return `${this.#place.vault.description}: log ${String(number)} of the server ${server} in ${this.#place.folder}`;
+  }
+
+  async put(piece: LogPiece, content: Buffer, signal: AbortSignal): Promise<void> {
+    await putSealed(this.#place, nameOf(piece), content, signal);
+  }
+
+  /**
+   * Null if the piece does not exist, e.g. because a larger one has replaced it.
+   * @throws KlusterError backup_damaged
+   */
+  async get(piece: LogPiece, signal: AbortSignal): Promise<Buffer | null> {
+    const bytes = piece.end - piece.start;
+    const content = await getSealed(this.#place, nameOf(piece), signal, bytes);
+    if (content === null || content.length === bytes) return content;
+    throw new KlusterError('backup_damaged', `${this.#shown(piece)} is not what its name says`);
+  }
+
+  async remove(piece: LogPiece, signal: AbortSignal): Promise<void> {
+    await this.#place.vault.remove(`${this.#place.folder}/${nameOf(piece)}`, signal);
+  }
+
+  /** By server; earlier versions have stored nothing. */
+  async #cloned(logs: readonly ArchivedLog[], signal: AbortSignal): Promise<ReadonlyMap<string, GtidSet>> {
+    const found = new Map<string, GtidSet>();
+    for (const server of new Set(logs.map((log) => log.server))) {
+      const text = isRelayServer(server) ? null : await this.#text(clonedName(server), signal);
+      if (text !== null) found.set(server, GtidSet.parse(text));
+    }
+    return found;
+  }
+
+  async #text(name: string, signal: AbortSignal): Promise<string | null> {
+    return (await getSealed(this.#place, name, signal))?.toString('utf8') ?? null;
+  }
+
+  /** @throws KlusterError backup_damaged */
+  async #head(first: LogPiece, memory: Budget, signal: AbortSignal): Promise<LogHead> {
+    const reader = new LogReader(this.#shown(first));
+    await memory.take(first.end);
+    try {
+      const content = (await this.get(first, signal)) ?? Buffer.alloc(0);
+      for (let at = 0; reader.head === null && at < content.length; at += usualHeadBytes)
+        reader.push(content.subarray(at, at + usualHeadBytes));
+      freeBuffer(content);
+    } finally {
+      memory.give(first.end);
+    }
+    if (reader.head !== null) return reader.head;
+    throw new KlusterError(
+      'backup_damaged',
+      `${this.#shown(first)} is missing, or not the beginning of a log`,
+    );
+  }
+
+  #shown(piece: LogPiece): string {
+    return `${this.#place.vault.description}: ${this.#place.folder}/${nameOf(piece)}`;
+  }
+}

@@ -1,0 +1,145 @@
+import { valuesField } from '../../../../../base/core/user-values.ts';
+import { quoteIdentifier } from '../../../../../base/engines/postgres/quote.ts';
+import { MissingDefinitions, someNames, type Definition } from '../../../core/definitions.ts';
+import type { Finding } from '../../../core/findings.ts';
+import { orLeaveOut } from '../../../core/left-out.ts';
+import {
+  dropDatabase,
+  trialDatabase,
+  withMaintenance,
+  withTarget,
+  type Remark,
+  type Target,
+  type TargetSession,
+} from '../define/target-session.ts';
+
+export interface Trial {
+  readonly findings: readonly Finding[];
+  /** The names of the definitions that the cluster does not get. */
+  readonly leftOut: readonly string[];
+  readonly seconds: number;
+}
+
+type Refusal = Pick<Finding, 'problem' | 'advice' | 'user_values'>;
+
+/** They say nothing about the cluster. */
+const usualNotices = /already exists, skipping|^Merging |^Moving and merging |^Text search configuration /u;
+
+function refusalFinding(definition: Definition, refusal: Refusal, followers: readonly Definition[]): Finding {
+  const common = { ...refusal, topic: 'definition', object: definition.name } as const;
+  const needing = followers
+    .filter(({ isOptional, ids }) => isOptional !== true && ids.length > 0)
+    .map(({ name }) => name);
+  if (definition.isOptional === true && needing.length === 0)
+    return {
+      ...common,
+      severity: 'warning',
+      problem: `${refusal.problem} It is left out.`,
+    };
+  const others = needing.length === 0 ? '' : ` These need it, and were not tried: ${someNames(needing)}.`;
+  return {
+    ...common,
+    severity: 'error',
+    problem: `${refusal.problem}${others}`,
+    advice: `${refusal.advice} ${orLeaveOut(definition.name)}`,
+  };
+}
+
+function refusalOf({ name, isOptional }: Definition, { problem, hint, userValues }: Remark): Refusal {
+  const usual = isOptional === true ? 'Check whether applications need it.' : 'Change it on the source.';
+  const advice = name.startsWith('extension ')
+    ? 'If you need it, install its package on the machines of all compute nodes.'
+    : hint;
+  return {
+    problem: `The cluster refuses it: ${problem}`,
+    advice: advice ?? usual,
+    ...valuesField(userValues),
+  };
+}
+
+const warningOf = (object: string, { problem, hint, userValues }: Remark, usual: string): Finding => ({
+  severity: 'warning',
+  topic: 'definition',
+  object,
+  problem,
+  advice: hint ?? usual,
+  ...valuesField(userValues),
+});
+
+function noticeFindings(object: string, notices: readonly Remark[]): readonly Finding[] {
+  return [...new Map(notices.map((notice) => [notice.problem, notice])).values()]
+    .filter(({ problem }) => !usualNotices.test(problem))
+    .map((notice) => warningOf(object, notice, 'Check whether this matters to applications.'));
+}
+
+async function tryAll(session: TargetSession, definitions: readonly Definition[], searchPath: string) {
+  const missing = new MissingDefinitions();
+  const refusals = new Map<Definition, Refusal>();
+  const findings: Finding[] = [];
+  const created: Definition[] = [];
+  for (const definition of definitions) {
+    if (missing.follows(definition)) continue;
+    const { name, trial = definition.statements, last = [] } = definition;
+    const remark =
+      definition.refusal === undefined ? await session.attempt([...trial, ...last], searchPath) : null;
+    const refusal = remark === null ? definition.refusal : refusalOf(definition, remark);
+    if (refusal === undefined) {
+      created.push(definition);
+      findings.push(...noticeFindings(name, session.notices));
+    } else {
+      refusals.set(definition, refusal);
+      missing.add(definition);
+    }
+  }
+  for (const { name, probe } of created) {
+    const remark = probe === undefined ? null : await session.attempt([probe], searchPath);
+    if (remark?.sqlState !== '0A000') continue;
+    findings.push(
+      warningOf(
+        name,
+        { ...remark, problem: `Its query fails in the cluster: ${remark.problem}` },
+        'Change the query.',
+      ),
+    );
+  }
+  for (const [definition, refusal] of refusals)
+    findings.push(refusalFinding(definition, refusal, missing.causes.get(definition) ?? []));
+  const leftOut = [...missing.causes]
+    .flatMap(([cause, followers]) => [cause].concat(followers))
+    .map(({ name }) => name);
+  return { findings, leftOut };
+}
+
+/** Also removes the database of a check that was killed. */
+export const dropTrialDatabase = (target: Target): Promise<void> =>
+  withMaintenance(target, (session) => dropDatabase(session, trialDatabase(target)));
+
+const cleanUpMs = 120_000;
+
+/** Creates the definitions in a scratch database of the cluster, to learn what it says about them. `inspect` can use them there. */
+export async function tryDefinitions(
+  target: Target,
+  definitions: readonly Definition[],
+  searchPath: string,
+  inspect: (session: TargetSession) => Promise<readonly Finding[]>,
+): Promise<Trial> {
+  const database = trialDatabase(target);
+  await dropTrialDatabase(target);
+  const start = performance.now();
+  const run = async (): Promise<Trial> => {
+    await withMaintenance(target, (session) => session.query(`CREATE DATABASE ${quoteIdentifier(database)}`));
+    return withTarget(target, database, async (session) => {
+      const { findings, leftOut } = await tryAll(session, definitions, searchPath);
+      const seconds = (performance.now() - start) / 1000;
+      const isWhole = findings.every(({ severity }) => severity !== 'error');
+      return { findings: [...findings, ...(isWhole ? await inspect(session) : [])], leftOut, seconds };
+    });
+  };
+  const [ended] = await Promise.allSettled([run()]);
+  const [dropped] = await Promise.allSettled([
+    dropTrialDatabase({ ...target, signal: AbortSignal.timeout(cleanUpMs) }),
+  ]);
+  if (ended.status === 'rejected') throw ended.reason;
+  if (dropped.status === 'rejected') throw dropped.reason;
+  return ended.value;
+}

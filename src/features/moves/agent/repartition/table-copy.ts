@@ -1,0 +1,257 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { LoggedStatement } from '../../../../base/core/binary-log/branch-steps.ts';
+import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import {
+  readTableShape,
+  type TablePart,
+  type TableShape,
+} from '../../../../base/engines/postgres/table-shape.ts';
+import type { SqlSession } from '../../../../base/engines/sql.ts';
+import { compareRows } from './compare-rows.ts';
+import { copiedTable, type CopiedTable } from '../../../../base/changes/postgres/copied-table.ts';
+import { ClusterChanges, type ClusterSource, type LoggedPart } from './cluster-changes.ts';
+import { RowReplacer } from './row-replacer.ts';
+import { rowWriters } from './row-writer.ts';
+import type { ChangedRows } from '../../../../base/changes/rows/change-queue.ts';
+import { replaces } from '../../../../base/changes/rows/definitions.ts';
+import { copyRows } from '../../../../base/changes/pipeline/copy.ts';
+import { Follower } from '../../../../base/changes/pipeline/follow.ts';
+import type { CopyNotes } from '../../../../base/changes/copy-notes.ts';
+import { SourcePart } from '../../../../base/changes/postgres/source-part.ts';
+import { SourceChanged, SourceShards } from '../../../../base/changes/postgres/source-shards.ts';
+import { targetOf, TargetTable, type Targets } from './target-table.ts';
+
+type TableName = Pick<TableShape, 'schema' | 'name'>;
+
+export interface TableCopyOptions extends Pick<ClusterSource, 'logAccount' | 'until' | 'signal'> {
+  /** A session with a compute node of the source. */
+  readonly source: SqlSession;
+  /** Sessions with compute nodes of the target; each runs one transaction at a time. */
+  readonly writers: readonly SqlSession[];
+  readonly tables: readonly { readonly from: TableName; readonly to: TableName }[];
+  /** Null: nothing was copied yet. */
+  readonly notes: CopyNotes | null;
+  readonly keep: (notes: CopyNotes) => Promise<void>;
+  readonly report: (doing: string, rows: number, lagMs: number | null) => void;
+}
+
+const keepMs = 1000;
+/** In ms, between rounds while a prepared transaction waits for its decision. */
+const idleMs = 100;
+
+const nameOf = ({ database, table }: Pick<TablePart, 'database' | 'table'>): string => `${database}.${table}`;
+
+/**
+ * Copies tables while they are in use. The sessions contain temporary definitions of the source tables, so an
+ * object works only as long as its sessions.
+ */
+export class TableCopy {
+  readonly #options: TableCopyOptions;
+  readonly #tables: readonly CopiedTable[];
+  readonly #parts: readonly SourcePart[];
+  readonly #writers: readonly Targets[];
+  readonly #targets: Targets;
+  readonly #replacer: RowReplacer;
+  readonly #follower: Follower<ChangedRows<LoggedPart>, unknown>;
+  #notes: CopyNotes;
+
+  private constructor(
+    options: TableCopyOptions,
+    {
+      tables,
+      parts,
+      notes,
+    }: { tables: readonly CopiedTable[]; parts: readonly SourcePart[]; notes: CopyNotes },
+  ) {
+    this.#options = options;
+    this.#tables = tables;
+    this.#parts = parts;
+    this.#notes = notes;
+    this.#writers = options.writers.map(
+      (session): Targets => new Map(tables.map((table) => [table, new TargetTable(session, table)])),
+    );
+    this.#targets = this.#writers[0] ?? new Map();
+    const { source, logAccount, until, signal } = options;
+    const changes = new ClusterChanges({
+      ...notes,
+      shards: new SourceShards(source),
+      parts,
+      logAccount,
+      until,
+      signal,
+    });
+    this.#replacer = new RowReplacer(this.#writers, async (statements) => {
+      if (statements.length > 0) await this.#checkDefinitions(statements);
+      this.#notes = { ...this.#notes, applied: changes.position };
+      await this.#keep();
+    });
+    this.#follower = new Follower(changes, this.#replacer, signal);
+  }
+
+  /** @throws KlusterError copied_table_changed */
+  static async open(options: TableCopyOptions): Promise<TableCopy> {
+    const { source, writers, signal } = options;
+    // Keys from binary logs have this form, and the two databases may have different locales.
+    for (const session of [source, ...writers]) await session.query("SET lc_monetary = 'C'");
+    const tables: CopiedTable[] = [];
+    for (const { from, to } of options.tables) {
+      const there = await require(source, from);
+      const [writer] = writers;
+      if (writer === undefined) throw new TypeError('nobody writes');
+      tables.push(copiedTable(there, await require(writer, to)));
+    }
+    const shards = new SourceShards(source);
+    const notes = notesOf(tables, options.notes ?? (await begin(shards, signal)));
+    // Stored before the first row is read.
+    await options.keep(notes);
+    const [first = 0] = await shards.ids();
+    const parts: SourcePart[] = [];
+    for (const table of tables) {
+      for (const part of table.from.parts) {
+        const number = notes.parts.findIndex(({ name }) => name === nameOf(part));
+        const at = part.shard === 'all' ? first : part.shard;
+        parts.push(await SourcePart.open(source, table, { ...part, number, at }));
+      }
+    }
+    return new TableCopy(options, { tables, parts, notes });
+  }
+
+  get notes(): CopyNotes {
+    return this.#notes;
+  }
+
+  /** Copies all existing rows, then applies changes until few remain, then compares all rows. */
+  async copy(): Promise<void> {
+    for (const part of this.#parts) await this.#copyPart(part);
+    await this.#keep();
+    await this.#follower.catchUp(this.#lag('following changes'));
+    let compared = 0;
+    for (const part of this.#parts)
+      await compareRows({
+        part,
+        target: targetOf(this.#targets, part.table),
+        follow: async () => {
+          await this.#follower.round();
+          return (key) => this.#replacer.hasReplaced(part, key);
+        },
+        compared: (rows) => {
+          compared += rows;
+          this.#options.report('comparing', compared, null);
+        },
+      });
+    await this.#follower.catchUp(this.#lag('copying the last changes'));
+  }
+
+  /** Applies the last changes, up to `until`. */
+  finish(): Promise<void> {
+    return this.#follower.toEnd(idleMs, this.#lag('copying the last changes'));
+  }
+
+  /**
+   * Call it when the source and the target no longer change.
+   * @throws KlusterError copied_rows_differ
+   */
+  async close(): Promise<void> {
+    for (const table of this.#tables) {
+      const target = targetOf(this.#targets, table);
+      const parts = this.#parts.filter((part) => part.table === table);
+      let rows = 0;
+      for (const part of parts) rows += await part.count();
+      const there = await target.count();
+      if (there !== rows)
+        throw new KlusterError(
+          'copied_rows_differ',
+          `${table.to.schema}.${table.to.name} has ${String(there)} rows instead of ${String(rows)}`,
+        );
+      await target.advanceSequences();
+    }
+  }
+
+  async #copyPart(part: SourcePart): Promise<void> {
+    const { database, table } = part.followed;
+    const noted = this.#notes.parts.find(({ name }) => name === nameOf({ database, table }));
+    if (noted === undefined || noted.copied === 'all') return;
+    let keepAt = performance.now() + keepMs;
+    const targets = this.#writers.map((tables) => targetOf(tables, part.table));
+    await copyRows({
+      source: part.rows,
+      targets: rowWriters(targets, this.#options.notes !== null),
+      signal: this.#options.signal,
+      after: noted.copied,
+      reached: async (key, rows) => {
+        noted.copied = key === null ? 'all' : [...key];
+        this.#notes.rows += rows;
+        this.#options.report(`copying ${database}.${table}`, this.#notes.rows, null);
+        if (performance.now() < keepAt) return;
+        keepAt = performance.now() + keepMs;
+        await this.#keep();
+      },
+    });
+  }
+
+  #lag(doing: string): (lagMs: number) => void {
+    return (lagMs) => this.#options.report(doing, this.#notes.rows, lagMs);
+  }
+
+  async #checkDefinitions(statements: readonly LoggedStatement[]): Promise<void> {
+    // The binary log does not name the rows that have changed in this way.
+    const replaced = this.#parts.find(({ followed }) => statements.some((one) => replaces(one, followed)));
+    if (replaced !== undefined)
+      throw new KlusterError(
+        'copied_table_changed',
+        `${nameOf(replaced.followed)} was rewritten or truncated while the job was running`,
+      );
+    const now: CopiedTable[] = [];
+    for (const { from, to } of this.#tables)
+      now.push(copiedTable(await require(this.#options.source, from), to));
+    const { parts } = notesOf(now, this.#notes);
+    if (parts.length > this.#notes.parts.length) throw new SourceChanged('a partition was added');
+    const overflows = new Map(
+      now.flatMap(({ from }) => from.parts.map((part) => [nameOf(part), part.overflows])),
+    );
+    if (this.#parts.some((part) => !isDeepStrictEqual(part.overflows, overflows.get(nameOf(part.followed)))))
+      throw new SourceChanged('a key column stores its long values in another way');
+  }
+
+  #keep(): Promise<void> {
+    return this.#options.keep(this.#notes);
+  }
+}
+
+async function require(session: SqlSession, name: TableName): Promise<TableShape> {
+  const found = await readTableShape(session, name);
+  if (found !== null) return found;
+  throw new KlusterError('copied_table_changed', `there is no table ${name.schema}.${name.name}`);
+}
+
+async function begin(shards: SourceShards, signal: AbortSignal): Promise<CopyNotes> {
+  return { ...(await shards.beginning(await shards.ids(), signal)), definitions: '', parts: [], rows: 0 };
+}
+
+/**
+ * Adds new parts to the stored state.
+ * @throws KlusterError copied_table_changed
+ */
+function notesOf(tables: readonly CopiedTable[], notes: CopyNotes): CopyNotes {
+  const definitions = JSON.stringify(
+    tables.map(({ from }) => ({
+      key: from.key,
+      columns: from.columns.map(({ name, type }) => [name, type]),
+    })),
+  );
+  const names = tables.flatMap(({ from }) => from.parts.map(nameOf));
+  const gone = notes.parts.find(({ name }) => !names.includes(name));
+  if (gone !== undefined)
+    throw new KlusterError(
+      'copied_table_changed',
+      `${gone.name} was dropped or detached while the job was running`,
+    );
+  if (notes.definitions !== '' && notes.definitions !== definitions)
+    throw new KlusterError(
+      'copied_table_changed',
+      'columns or keys of the tables have changed while the job was running',
+    );
+  const known = new Set(notes.parts.map(({ name }) => name));
+  const added = names.filter((name) => !known.has(name)).map((name) => ({ name, copied: null }));
+  return { ...notes, definitions, parts: [...notes.parts, ...added] };
+}

@@ -1,0 +1,22 @@
+import { ownJob } from '../../../control/jobs/directory.ts';
+import type { Services } from '../../../control/jobs/services.ts';
+import { repeatInTerm } from '../../../control/manager/repeat-in-term.ts';
+import type { Resources } from '../../../base/system/resources.ts';
+
+const intervalMs = 60_000;
+
+/** After a table move, submits the jobs that drop the old tables when they are due. */
+export function startScheduledDrops(services: Services, resources: Resources): void {
+  const { catalog, jobs } = services;
+  const work = async (signal: AbortSignal): Promise<void> => {
+    const later = await catalog.database.read((sql) => catalog.formerTables.list(sql), signal);
+    const unwritable = await catalog.database.read((sql) => catalog.sides.unwritable(sql), signal);
+    for (const { job, clusterId, status, info } of later) {
+      if (status !== 'not_started' || info.dropAt === null || info.dropAt > Date.now()) continue;
+      if (unwritable.has(clusterId)) continue;
+      const paras = { cluster_id: String(clusterId), table_partition_id: String(job) };
+      await jobs.submit(ownJob('del_table_partition_source_table', paras));
+    }
+  };
+  repeatInTerm(services, { name: 'scheduled drops', intervalMs, firstMs: 0, work }, resources);
+}

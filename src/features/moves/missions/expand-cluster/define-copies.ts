@@ -1,0 +1,190 @@
+import type { ExpandPrepared } from '../../../../control/catalog/moves/move-plan.ts';
+import { recordMove, setMoveStage } from '../../catalog/table-moves.ts';
+import { runOperation } from '../../../../base/client/agent-operation.ts';
+import { colonAddress, isInUse, type HostPort } from '../../../../base/core/model.ts';
+import { atTable } from '../../../../base/engines/mysql/at-table.ts';
+import { executedGtids, waitForGtids } from '../../../../base/engines/mysql/replication/gtid.ts';
+import {
+  dropTables,
+  expectFiles,
+  hasFormerColumns,
+  linkCopies,
+  makeEmptyCopy,
+  rebuildTable,
+  unlinkTables,
+} from '../../../../base/engines/mysql/table-copies.ts';
+import type { SqlSession } from '../../../../base/engines/sql.ts';
+import type { Step } from '../../../../control/jobs/plan.ts';
+import type { Services } from '../../../../control/jobs/services.ts';
+import type { Context } from '../../../../control/missions/clusters/orders.ts';
+import { failoverRetry } from '../../../../control/missions/nodes/instances.ts';
+import type { NodePlace, ShardNow } from '../../../../control/missions/nodes/shard-now.ts';
+import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import { moveOf, shardsOf, type Move } from './move.ts';
+import { closeFormerWays } from './way-back.ts';
+import { tableText } from '../../../../control/queries/tables/tables-to-move.ts';
+import { isPhysical } from './prepared.ts';
+import type { Way } from './way.ts';
+
+/** In ms; changing a large table rebuilds it, which takes long. */
+const deadlineMs = 24 * 3_600_000;
+const followSeconds = 3600;
+
+/** Creates the tables on the new shard, empty. If files are copied, without data files. */
+export function defineCopies(prepared: ExpandPrepared): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'define',
+    title: 'define the tables at the new shard',
+    deadlineMs,
+    retry: failoverRetry,
+    async run(context) {
+      const move = moveOf(context, prepared);
+      await announceMove(context, move);
+      if (isPhysical(prepared)) await rebuildForFiles(context, move);
+      await makeCopies(context, move, isPhysical(prepared) ? 'physical' : 'logical');
+      const { database } = context.services.catalog;
+      await database.write((sql) => setMoveStage(sql, move.job, 'dumped'), context.signal);
+      return null;
+    },
+    async undo(context) {
+      const move = moveOf(context, prepared);
+      await dropCopies(context, move);
+      const { database } = context.services.catalog;
+      await database.write((sql) => setMoveStage(sql, move.job, 'failed'), context.signal);
+    },
+  };
+}
+
+/** Also deletes files that were not imported. */
+export async function dropCopies(context: Context, move: Move): Promise<void> {
+  const { target } = await shardsOf(context, move);
+  const gone = [...move.tables.map(({ copy }) => copy), move.forward.position];
+  await target.access.mysql(target.primary, context.signal, (session) => dropTables(session, gone));
+  if (!isPhysical(move.prepared)) return;
+  await awaitReplicas(context, target);
+  await dropFiles(context, move, ['ibd', 'cfg']);
+}
+
+/** Rebuilds tables whose files another server could not import. */
+async function rebuildForFiles(context: Context, move: Move): Promise<void> {
+  const { source } = await shardsOf(context, move);
+  await source.access.mysql(source.primary, context.signal, async (session) => {
+    for (const table of move.tables) {
+      if (!(await hasFormerColumns(session, table))) continue;
+      await context.note(
+        `${tableText(table)} is rebuilt first, because it has dropped or added columns in its files`,
+      );
+      await atTable(table, () => rebuildTable(session, table));
+    }
+  });
+}
+
+/** Creates the empty copies. Earlier ones are replaced. */
+export async function makeCopies(context: Context, move: Move, way: Way['kind']): Promise<void> {
+  const { source, target } = await shardsOf(context, move);
+  await source.access.mysql(source.primary, context.signal, (session) =>
+    target.access.mysql(target.primary, context.signal, async (there) => {
+      const copies = move.tables.map(({ copy: to, ...from }) => ({ from, to }));
+      for (const copy of copies) await atTable(copy.from, () => makeEmptyCopy(session, there, copy));
+      // Only a trial: the copies get their foreign keys when they have all rows, which may be hours later.
+      await linkCopies(session, there, copies);
+      await unlinkTables(
+        there,
+        copies.map(({ to }) => to),
+      );
+      if (way === 'physical') for (const { to } of copies) await expectFiles(there, to);
+    }),
+  );
+  if (way === 'physical') await awaitReplicas(context, target);
+}
+
+/** Records the move for consoles, and ends earlier ways back of its tables. */
+export async function announceMove(context: Context, move: Move): Promise<void> {
+  await closeFormerWays(context, move.prepared);
+  await recordTables(context, move);
+}
+
+export async function recordTables(
+  context: Context,
+  { job, source, target, tables, prepared }: Move,
+): Promise<void> {
+  const { database } = context.services.catalog;
+  const way = isPhysical(prepared) ? 'physical' : 'logical';
+  const record = { job, tables: tables.map(tableText), source, target, way } as const;
+  await database.write((sql) => recordMove(sql, record), context.signal);
+}
+
+/** Waits until all active replicas have executed the transactions of the primary. */
+export async function awaitReplicas(
+  { signal }: Context,
+  { nodes, primary, access }: ShardNow,
+): Promise<void> {
+  const executed = await access.mysql(primary, signal, executedGtids);
+  await Promise.all(
+    nodes
+      .filter(isInUse)
+      .map((node) =>
+        access.mysql(node, signal, (session) => requireGtids(session, node, executed, followSeconds)),
+      ),
+  );
+}
+
+/**
+ * Waits until the node has executed the transactions.
+ * @throws KlusterError step_deadline
+ */
+export async function requireGtids(
+  session: SqlSession,
+  node: HostPort,
+  gtids: string,
+  seconds: number,
+): Promise<void> {
+  if (await waitForGtids(session, gtids, seconds)) return;
+  throw new KlusterError('step_deadline', `${colonAddress(node)} is too far behind its primary`);
+}
+
+/** Deletes data files of the copies that the server does not use: unknown ones, or already imported ones. */
+export async function dropFiles(
+  context: Context,
+  move: Move,
+  kinds: readonly ('ibd' | 'cfg')[],
+): Promise<void> {
+  const { target } = await shardsOf(context, move);
+  const files = move.tables.flatMap(({ copy }) => kinds.map((kind) => fileOf(copy, kind)));
+  await Promise.all(
+    target.nodes.filter(isInUse).map((node) =>
+      onceAt(context, node, {
+        kind: 'drop-table-files',
+        request: { instanceId: node.instanceId, files },
+      }),
+    ),
+  );
+}
+
+/** Path relative to a data directory. The names of copies need no encoding. */
+export const fileOf = (
+  { database, table }: { readonly database: string; readonly table: string },
+  kind: 'ibd' | 'cfg',
+): string => `${database}/${table}.${kind}`;
+
+/** Identifies an operation of the job on the machine of the node. */
+export const keyAt = ({ jobId }: Pick<Context, 'jobId'>, { instanceId }: NodePlace, kind: string): string =>
+  `move-${String(jobId)}-${kind}-${instanceId}`;
+
+/**
+ * Runs an operation of an agent from the start, regardless of earlier attempts, and deletes its record at the
+ * end.
+ */
+export async function onceAt(
+  { services, signal, jobId }: Context,
+  node: NodePlace,
+  operation: Omit<Parameters<typeof runOperation>[1], 'key'>,
+) {
+  const agent = services.agents.of(node);
+  const key = keyAt({ jobId }, node, operation.kind);
+  await agent.removeOperation(key, { signal });
+  const result = await runOperation(agent, { key, ...operation }, signal);
+  await agent.removeOperation(key, { signal });
+  return result;
+}

@@ -1,0 +1,34 @@
+import { clusterId } from '../../../../base/core/ids.ts';
+import type { Step } from '../../../../control/jobs/plan.ts';
+import type { Services } from '../../../../control/jobs/services.ts';
+import type { RepartitionParas } from './parameters.ts';
+import type { RepartitionPrepared } from './prepared.ts';
+import { unmarkSource } from './source-steps.ts';
+
+const dayMs = 86_400_000;
+const defaultDays = 7;
+
+/** Records the old tables under the number of this job, so that they can be dropped now or later. */
+export function recordSource(
+  { del_src_table: drops = false, del_resv_day: days = defaultDays }: RepartitionParas,
+  { from, tables }: RepartitionPrepared,
+): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'record_source',
+    title: drops ? `schedule the drop of the old tables in ${String(days)} days` : 'record the old tables',
+    deadlineMs: 60_000,
+    async run(context) {
+      const { services, signal, jobId } = context;
+      const { catalog } = services;
+      await unmarkSource(context, from.cluster);
+      const dropAt = drops ? Date.now() + days * dayMs : null;
+      const info = { database: from.database, tables: tables.map((table) => table.from), dropAt };
+      const former = { job: jobId, clusterId: clusterId(from.cluster), info };
+      const memo =
+        dropAt === null ? 'kept until somebody drops them' : `dropped at ${new Date(dropAt).toISOString()}`;
+      await catalog.database.write((sql) => catalog.formerTables.insert(sql, former, memo), signal);
+      return null;
+    },
+  };
+}

@@ -1,0 +1,41 @@
+import type { SqlSession } from '../../../../../base/engines/sql.ts';
+import type { MetadataChange, MetadataTransaction } from '../../../core/metadata-log.ts';
+import { applyChanges, type DefinitionTarget } from './apply-changes.ts';
+import { awaitReaders, type ReaderWait } from './await-readers.ts';
+import { lastTokenIn } from './last-token.ts';
+
+const concernsReaders = (change: MetadataChange): boolean =>
+  change.kind === 'intent' || (change.kind === 'entry' && change.entry.objtype !== 'seq');
+
+/** What the follower does with the metadata log. */
+export class FollowedDefinitions {
+  readonly #target: DefinitionTarget;
+  /** A former follower may have ended before its wait. */
+  #mustWait = true;
+
+  constructor(target: DefinitionTarget) {
+    this.#target = target;
+  }
+
+  /** @param session in the transaction that decides the round, with the account of the standby's compute nodes */
+  async apply(session: SqlSession, transactions: readonly MetadataTransaction[]): Promise<void> {
+    const changes = transactions.flatMap((transaction) => transaction.changes);
+    // Nobody reads before the end of a copy.
+    this.#mustWait ||= transactions.some(
+      (one) => one.position.gtids !== null && one.changes.some(concernsReaders),
+    );
+    await applyChanges(session, this.#target, changes);
+  }
+
+  /** The last transaction in the standby's DDL log; null: none. It is the `token` of the applied position, unless commits were lost. */
+  lastToken(session: SqlSession): Promise<string | null> {
+    return lastTokenIn(session, this.#target.definitionLog);
+  }
+
+  /** Call it before each round, and before each DDL statement of a shard. It sends nothing unless there was DDL. */
+  async awaitReaders(wait: ReaderWait): Promise<void> {
+    if (!this.#mustWait) return;
+    await awaitReaders(this.#target, wait);
+    this.#mustWait = false;
+  }
+}
