@@ -148,7 +148,7 @@ export class ShardChanges<Table extends TableName> implements ChangeSource<
           read += event.length;
           const rows = filter.read(event);
           if (rows === null) continue;
-          if (!isUndone(logged.savepoints.undone, change)) await writer.change([rows]);
+          if (!isUndone(logged.decoder.undone, change)) await writer.change([rows]);
           change += 1;
         }
       }

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { OperationProgress, OperationRequest, OperationView } from '../core/agent-protocol.ts';
 import { fromReport, KlusterError } from '../core/errors/kluster-error.ts';
 import type { Json } from '../core/json.ts';
+import { fixedDelay, retry } from '../core/retry.ts';
 import { doubledDelayMs, sleep } from '../core/timing.ts';
 import type { AgentClient, CallOptions } from './agent.ts';
 
@@ -39,7 +40,7 @@ export async function runOperation(
     if (view.progress !== null) onProgress?.(view.progress);
     const waitMs = doubledDelayMs(polling, looks);
     const nextAt = performance.now() + waitMs;
-    view = await withStartRetries(() => host.operation(key, { signal, waitMs }), { signal });
+    view = await whileAgentRestarts(() => host.operation(key, { signal, waitMs }), { signal });
     // Agents of earlier versions and other managers answer at once.
     if (view.state === 'running') await sleep(Math.max(0, nextAt - performance.now()), signal);
   }
@@ -64,18 +65,12 @@ export async function runOnce(
   }
 }
 
-async function withStartRetries(
+async function whileAgentRestarts(
   ask: () => Promise<OperationView>,
   { signal }: Required<Pick<CallOptions, 'signal'>>,
 ): Promise<OperationView> {
   const deadline = performance.now() + patienceMs;
-  for (;;) {
-    try {
-      return await ask();
-    } catch (error) {
-      const isAway = error instanceof KlusterError && error.kind === 'agent_unreachable';
-      if (!isAway || signal.aborted || performance.now() > deadline) throw error;
-    }
-    await sleep(pollMs, signal);
-  }
+  const when = (error: unknown): boolean =>
+    error instanceof KlusterError && error.kind === 'agent_unreachable';
+  return retry({ ...fixedDelay(pollMs), signal, deadline: () => deadline, when }, ask);
 }

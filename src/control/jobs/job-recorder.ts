@@ -1,3 +1,4 @@
+import { retryDelayMs } from '../../base/core/retry.ts';
 import { saveJob } from '../catalog/jobs.ts';
 import { errorText } from '../../base/core/errors/kluster-error.ts';
 import type { JsonObject } from '../../base/core/json.ts';
@@ -8,7 +9,6 @@ import type { JobEvent } from './job-event.ts';
 import type { JobState, TakenChanges } from './job-state.ts';
 import type { Waiting } from './lock-queue.ts';
 import type { JobView } from './mission.ts';
-import { retryDelayMs } from './retry.ts';
 
 /**
  * In ms; minimum time between two writes of the public memo, so that a job with many steps does not write it

@@ -1,7 +1,8 @@
 import type { Logger } from 'pino';
 import { withDeadline } from '../../base/core/abort.ts';
 import { errorText } from '../../base/core/errors/kluster-error.ts';
-import { repeat } from '../jobs/repeat.ts';
+import { retry } from '../../base/core/retry.ts';
+import { isPassingFault } from '../../base/engines/faults.ts';
 import { startRetry } from '../jobs/retry.ts';
 
 const attemptMs = 60_000;
@@ -16,15 +17,14 @@ export async function withStartRetries<T>(
   part: (signal: AbortSignal) => Promise<T>,
   signal: AbortSignal = new AbortController().signal,
 ): Promise<T> {
-  return repeat(
+  return retry(
     {
-      policy: startRetry,
+      ...startRetry,
       signal,
-      isFinal: () => false,
-      async beforeWait(error) {
-        logger.warn({ reason: errorText(error) }, 'the start waits for the metadata server');
-        return Promise.resolve();
-      },
+      jitter: true,
+      when: isPassingFault,
+      beforeWait: (error) =>
+        logger.warn({ reason: errorText(error) }, 'the start waits for the metadata server'),
     },
     () => withDeadline(attemptMs, signal, part),
   );

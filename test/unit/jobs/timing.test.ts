@@ -1,19 +1,15 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { withDeadline } from '../../../src/base/core/abort.ts';
+import { retryDelayMs } from '../../../src/base/core/retry.ts';
+import { isPassingFault } from '../../../src/base/engines/faults.ts';
 import { mayPass } from '../../../src/features/moves/missions/expand-cluster/follower.ts';
 import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
 import { EngineSqlError } from '../../../src/base/engines/sql-error.ts';
 import { pause, sleep, within } from '../../../src/base/core/timing.ts';
 import { runBounded } from '../../../src/control/jobs/deadline.ts';
 import { repeat } from '../../../src/control/jobs/repeat.ts';
-import {
-  defaultRetry,
-  forwardOnlyRetry,
-  isPassingFault,
-  retryDelayMs,
-  undoRetry,
-} from '../../../src/control/jobs/retry.ts';
+import { defaultRetry, forwardOnlyRetry, undoRetry } from '../../../src/control/jobs/retry.ts';
 
 const never = new AbortController().signal;
 

@@ -5,9 +5,6 @@ import { sleep } from '../../core/timing.ts';
 import { numberOf, textOf, type SqlSession } from '../../engines/sql.ts';
 import type { CopyNotes } from '../copy-notes.ts';
 
-/** The source has a new partition or another primary. The copy continues after it is opened again. */
-export class SourceChanged extends Error {}
-
 const branchesMs = 600_000;
 const pollMs = 200;
 

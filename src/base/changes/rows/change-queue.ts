@@ -1,10 +1,17 @@
+import { TransactionDecoder } from '../../core/binary-log/transaction-decoder.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import type { GtidSet } from '../../core/gtid-set.ts';
-import { loggedStatement, type LoggedStatement } from '../../core/binary-log/branch-steps.ts';
+import type { LoggedStatement } from '../../core/binary-log/branch-steps.ts';
 import { readGtidEvent, readTaggedGtidEvent, type GtidEvent } from '../../core/binary-log/gtid-events.ts';
 import { GtidRuns } from '../../core/binary-log/gtid-runs.ts';
-import { bodyOf, logEvents, type LogEvent, type LogPlace } from '../../core/binary-log/log-events.ts';
-import { isUndone, Savepoints } from '../../core/binary-log/savepoints.ts';
+import {
+  bodyOf,
+  logEvents,
+  rowEvents,
+  type LogEvent,
+  type LogPlace,
+} from '../../core/binary-log/log-events.ts';
+import { isUndone } from '../../core/binary-log/savepoints.ts';
 import { readTableName, tableNumber, type RemoteTable } from './row-events.ts';
 
 /** Which changes of a shard are needed. */
@@ -41,9 +48,7 @@ export interface Logged<Table> {
   /** Null: too many to keep, so they must be read again. */
   rows: ChangedRows<Table>[] | null;
   /** Counts the events that `RowFilter` finds. */
-  readonly savepoints: Savepoints;
-  /** Other clients than compute nodes can create branches too, so the name is that of the log. */
-  branch: { readonly step: string; readonly name: string } | null;
+  readonly decoder: TransactionDecoder;
 }
 
 /** Transactions of the log that are finished together. */
@@ -55,14 +60,6 @@ export interface Decided<Table> {
 
 /** The rows of larger transactions are not kept in memory. */
 const keptBytes = 16 * 1024 * 1024;
-const branchStep = /^XA (START|COMMIT|ROLLBACK) (.+)$/;
-const withoutEffect = /^(?:BEGIN$|COMMIT$|XA )/;
-export const rowEvents: ReadonlySet<number> = new Set([
-  logEvents.rowsWritten,
-  logEvents.rowsUpdated,
-  logEvents.rowsDeleted,
-  logEvents.partiallyUpdated,
-]);
 
 const keyOf = ({ database, table }: RemoteTable): string => `${database}\0${table}`;
 
@@ -151,19 +148,20 @@ export class ChangeQueue<Table extends RemoteTable> {
     if (event.type === logEvents.anonymous) throw unreadable(event, 'a transaction without a GTID');
     if (event.type === logEvents.compressed)
       throw unreadable(event, 'a compressed transaction: binlog_transaction_compression must be OFF');
-    if (event.type === logEvents.incident)
-      throw unreadable(event, 'a gap: its server could not write a change to it');
     this.#begin(event);
     const open = this.#open;
+    const content = (open?.decoder ?? new TransactionDecoder()).read(
+      event.type,
+      bodyOf(event),
+      this.#changes,
+    );
+    if (content.kind === 'gap') throw unreadable(event, 'a gap: its server could not write a change to it');
     if (open === null) return;
     const rows = this.#filter.read(event);
     if (rows !== null) this.#changes += 1;
     if (rows !== null && open.gtid.length > keptBytes) open.rows = null;
     else if (rows !== null) open.rows?.push(rows);
-    else if (event.type === logEvents.statement)
-      readStatement(open, loggedStatement(bodyOf(event)), this.#changes);
-    // Its first byte marks a commit in one phase.
-    else if (event.type === logEvents.xaPrepare && bodyOf(event).readUInt8(0) !== 0) open.branch = null;
+    else if (content.kind === 'statement') open.statements.push(content.statement);
     this.#bytesLeft -= event.length;
     if (this.#bytesLeft <= 0) this.#end(open);
   }
@@ -200,8 +198,7 @@ export class ChangeQueue<Table extends RemoteTable> {
       place: event.place,
       statements: [],
       rows: [],
-      savepoints: new Savepoints(),
-      branch: null,
+      decoder: new TransactionDecoder(),
     };
     this.#changes = 0;
     this.#bytesLeft = gtid.length;
@@ -209,17 +206,18 @@ export class ChangeQueue<Table extends RemoteTable> {
   }
 
   #end(open: Logged<Table>): void {
-    const { undone } = open.savepoints;
+    const { undone } = open.decoder;
     if (undone.length > 0) open.rows &&= open.rows.filter((_, change) => !isUndone(undone, change));
     this.#open = null;
   }
 
   /** Null for a branch that waits for its decision. */
   #decide(logged: Logged<Table>): Decided<Table> | null {
-    const { gtid, branch } = logged;
+    const { gtid } = logged;
+    const { branch } = logged.decoder;
     const alone = { gtids: [gtid], changes: logged };
     if (branch === null) return alone;
-    if (branch.step === 'START') {
+    if (branch.step === 'prepare') {
       // Applications may wait for the position, so branches of other tables do not hold it back.
       if (logged.rows?.length === 0 && this.#begun === undefined) return alone;
       this.#prepared.set(branch.name, logged);
@@ -233,15 +231,8 @@ export class ChangeQueue<Table extends RemoteTable> {
     }
     this.#prepared.delete(branch.name);
     this.#held.delete(prepared);
-    return { gtids: [prepared.gtid, gtid], changes: branch.step === 'COMMIT' ? prepared : null };
+    return { gtids: [prepared.gtid, gtid], changes: branch.step === 'commit' ? prepared : null };
   }
-}
-
-function readStatement(logged: Logged<unknown>, statement: LoggedStatement, changes: number): void {
-  if (logged.savepoints.read(statement.text, changes)) return;
-  const [, step, name] = branchStep.exec(statement.text) ?? [];
-  if (step !== undefined && name !== undefined) logged.branch = { step, name };
-  if (!withoutEffect.test(statement.text)) logged.statements.push(statement);
 }
 
 export const unreadable = ({ place }: { readonly place: LogPlace }, what: string): KlusterError =>

@@ -54,3 +54,10 @@ export function withoutChecksums(format: Buffer): Buffer {
   copy.writeUInt8(0, copy.length - 5);
   return copy;
 }
+
+export const rowEvents: ReadonlySet<number> = new Set([
+  logEvents.rowsWritten,
+  logEvents.rowsUpdated,
+  logEvents.rowsDeleted,
+  logEvents.partiallyUpdated,
+]);

@@ -1,8 +1,9 @@
 import { KlusterError, errorText } from '../errors/kluster-error.ts';
 import type { GtidSet } from '../gtid-set.ts';
-import { branchStepOf, onePhaseFlagAt, type BranchStep } from './branch-steps.ts';
+import type { BranchStep } from './branch-steps.ts';
 import { checksumBytesOf, eventHeader, logEvents } from './log-events.ts';
 import { readGtidEvent, readPreviousGtids, readTaggedGtidEvent, type GtidEvent } from './gtid-events.ts';
+import { prepareEventBytes, TransactionDecoder } from './transaction-decoder.ts';
 
 export interface LoggedTransaction extends GtidEvent {
   /** Position of its first byte in the log. */
@@ -57,8 +58,8 @@ export class LogReader {
   #dropUntil = 0;
   #checksumBytes = 0;
   #open: OpenTransaction | null = null;
-  /** Whether the first statement, which may start a branch, has been read. */
-  #isBegun = false;
+  /** Null until the first statement, which may start a branch, has been read. The rows are skipped. */
+  #decoder: TransactionDecoder | null = null;
   #end = 0;
   #createdAt = 0;
   #head: LogHead | null = null;
@@ -141,7 +142,7 @@ export class LogReader {
         offset: this.#position,
         branch: null,
       };
-      this.#isBegun = false;
+      this.#decoder = null;
     }
     this.#dropUntil = this.#position + length;
     return true;
@@ -180,10 +181,11 @@ export class LogReader {
       this.#end = end;
       return true;
     }
-    if (!this.#isBegun) return this.#readFirstStatement(open);
+    if (this.#decoder === null) return this.#readFirstStatement(open);
     // The last event shows whether the branch was prepared or committed in one phase.
-    if (this.#left === 0) return false;
-    if (this.#bytes.readUInt8(this.#at) !== 0) open.branch = null;
+    const length = end - this.#position;
+    if (this.#left < length) return false;
+    open.branch = this.#branchAfter(this.#decoder, logEvents.xaPrepare, length);
     this.#dropUntil = end;
     return true;
   }
@@ -195,12 +197,17 @@ export class LogReader {
     if (type === logEvents.compressed) open.isCompressed = true;
     const isShort = type === logEvents.statement && length <= longestBranchStatement;
     if (isShort && this.#left < length) return false;
-    if (isShort) open.branch = this.#parsed(length, branchStepOf);
+    this.#decoder = new TransactionDecoder();
+    if (isShort) open.branch = this.#branchAfter(this.#decoder, type, length);
     const end = open.offset + open.length;
     this.#dropUntil =
-      open.branch?.step === 'prepare' ? end - this.#checksumBytes - onePhaseFlagAt(open.branch) : end;
-    this.#isBegun = true;
+      open.branch?.step === 'prepare' ? end - this.#checksumBytes - prepareEventBytes(open.branch) : end;
     return true;
+  }
+
+  #branchAfter(decoder: TransactionDecoder, type: number, length: number): BranchStep | null {
+    this.#parsed(length, (body) => decoder.read(type, body, 0));
+    return decoder.hasPlainName ? decoder.branch : null;
   }
 
   /** Null if the header is incomplete. */

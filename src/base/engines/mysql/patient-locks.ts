@@ -1,4 +1,5 @@
-import { doubledDelayMs, sleep, type Doubling } from '../../core/timing.ts';
+import { retry } from '../../core/retry.ts';
+import type { Doubling } from '../../core/timing.ts';
 import { withReadLocks } from './table-digest.ts';
 import type { TableName } from './user-tables.ts';
 import { EngineSqlError } from '../sql-error.ts';
@@ -28,14 +29,9 @@ export async function withPatientLocks<T>(
   { signal, onDelay }: Waiting,
   work: () => Promise<T>,
 ): Promise<T> {
-  for (let failures = 1; ; failures += 1) {
-    try {
-      return await withReadLocks(session, tables, work, patienceSeconds);
-    } catch (error) {
-      const isDelayed = error instanceof EngineSqlError && error.errno === lockWaitTimeout;
-      if (!isDelayed || failures === attempts) throw error;
-    }
-    onDelay();
-    await sleep(doubledDelayMs(pauses, failures), signal);
-  }
+  const when = (error: unknown): boolean =>
+    error instanceof EngineSqlError && error.errno === lockWaitTimeout;
+  return retry({ ...pauses, attempts, signal, when, beforeWait: onDelay }, () =>
+    withReadLocks(session, tables, work, patienceSeconds),
+  );
 }

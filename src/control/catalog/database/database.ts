@@ -1,7 +1,8 @@
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import type { Epoch } from '../../../base/core/ids.ts';
 import type { HostPort } from '../../../base/core/model.ts';
-import { doubledDelayMs, sleep } from '../../../base/core/timing.ts';
+import { retry } from '../../../base/core/retry.ts';
+import { sleep } from '../../../base/core/timing.ts';
 import { MysqlSession, withMysql, type MysqlLink } from '../../../base/engines/mysql/session/connection.ts';
 import { EngineSqlError } from '../../../base/engines/sql-error.ts';
 import {
@@ -202,14 +203,10 @@ export class MetadataDatabase {
    */
   async write<T>(run: (sql: Sql) => Promise<T>, signal: AbortSignal = never()): Promise<T> {
     const once = this.onceOnly(this.requireEpoch(), run, signal);
-    for (let attempt = 1; ; attempt += 1) {
-      try {
-        return await this.moving(signal, once);
-      } catch (error) {
-        if (!isLockConflict(error) || attempt >= writeAttempts) throw error;
-        await sleep(Math.random() * doubledDelayMs(conflictDelays, attempt), signal);
-      }
-    }
+    return retry(
+      { ...conflictDelays, attempts: writeAttempts, signal, jitter: true, when: isLockConflict },
+      () => this.moving(signal, once),
+    );
   }
 
   /**

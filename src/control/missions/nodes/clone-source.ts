@@ -2,6 +2,7 @@ import { errorText, KlusterError } from '../../../base/core/errors/kluster-error
 import { GtidSet } from '../../../base/core/gtid-set.ts';
 import { colonAddress, type HostPort, sameAddress, type StorageNode } from '../../../base/core/model.ts';
 import { isSameSeries } from '../../../base/core/versions/mysql-versions.ts';
+import { isPassingFault } from '../../../base/engines/faults.ts';
 import { readChannel } from '../../../base/engines/mysql/replication/channel.ts';
 import { donorRefusal } from '../../../base/engines/mysql/replication/clone-conditions.ts';
 import { executedGtids } from '../../../base/engines/mysql/replication/gtid.ts';
@@ -11,7 +12,6 @@ import { withMysql } from '../../../base/engines/mysql/session/connection.ts';
 import { EngineSqlError } from '../../../base/engines/sql-error.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
 import { numberOf } from '../../../base/engines/sql.ts';
-import { isPassingFault } from '../../jobs/retry.ts';
 import { type ShardNow } from './shard-now.ts';
 
 export interface SourceWish {

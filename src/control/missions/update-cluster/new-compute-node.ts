@@ -1,10 +1,10 @@
 import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { clusterId, instanceId, machineId } from '../../../base/core/ids.ts';
 import type { ComputeNode, HostPort } from '../../../base/core/model.ts';
+import { isPassingFault } from '../../../base/engines/faults.ts';
 import { awaitDefinitions } from '../../../base/engines/postgres/definitions.ts';
 import { readDefinitionNames } from '../../../base/engines/postgres/local-data.ts';
 import { alteredSettings, alterSystem } from '../../../base/engines/postgres/settings.ts';
-import { isPassingFault } from '../../jobs/retry.ts';
 import type { ClusterSettings } from '../clusters/cluster-settings.ts';
 import { connectComputeNode } from '../clusters/connect-compute-node.ts';
 import type { ComputeOrder, Context } from '../clusters/orders.ts';

@@ -1,9 +1,9 @@
 import { shardId, type ShardId } from '../../../base/core/ids.ts';
 import { colonAddress, type HostPort } from '../../../base/core/model.ts';
 import { sleep } from '../../../base/core/timing.ts';
+import { isPassingFault } from '../../../base/engines/faults.ts';
 import { isLoadingBufferPool } from '../../../base/engines/mysql/warm-restart.ts';
 import { serial, type Group, type PlanNode, type RetryPolicy, type Step } from '../../jobs/plan.ts';
-import { isPassingFault } from '../../jobs/retry.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { Context } from '../clusters/orders.ts';
 import { handOverSteps } from '../manual-switch/plan.ts';

@@ -1,8 +1,8 @@
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { shardId } from '../../../base/core/ids.ts';
 import { sleep } from '../../../base/core/timing.ts';
+import { isPassingFault } from '../../../base/engines/faults.ts';
 import type { Step } from '../../jobs/plan.ts';
-import { isPassingFault } from '../../jobs/retry.ts';
 import type { Services } from '../../jobs/services.ts';
 import { cutoverTime, isDue } from '../clusters/cutover.ts';
 import type { Context } from '../clusters/orders.ts';

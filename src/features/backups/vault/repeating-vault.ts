@@ -1,6 +1,7 @@
 import { isDeadlineError, linkedSignal, withDeadline } from '../../../base/core/abort.ts';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
-import { doubledDelayMs, sleep, type Doubling } from '../../../base/core/timing.ts';
+import { retry } from '../../../base/core/retry.ts';
+import type { Doubling } from '../../../base/core/timing.ts';
 import type { ByteRange, StoredObject, Vault } from '../../../base/vault/vault.ts';
 
 export interface RepetitionPolicy extends Doubling {
@@ -70,18 +71,18 @@ export class RepeatingVault implements Vault {
     signal: AbortSignal,
     work: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
-    const { attempts, deadlineMs, leastBytesPerSecond } = this.#policy;
+    const { deadlineMs, leastBytesPerSecond } = this.#policy;
     const allowedMs = deadlineMs + (bytes / leastBytesPerSecond) * 1000;
-    for (let attempt = 1; ; attempt += 1) {
-      try {
-        return await withDeadline(allowedMs, signal, (within) => abortedAfterwards(within, work));
-      } catch (error) {
-        signal.throwIfAborted();
-        const failure = this.#named(error);
-        const isHeld = this.#vault.holdsProcess === true && isDeadlineError(error);
-        if (isHeld || attempt >= attempts || failure.kind !== 'vault_unreachable') throw failure;
-      }
-      await sleep(doubledDelayMs(this.#policy, attempt), signal);
+    const when = (error: unknown): boolean =>
+      !(this.#vault.holdsProcess === true && isDeadlineError(error)) &&
+      this.#named(error).kind === 'vault_unreachable';
+    try {
+      return await retry({ ...this.#policy, signal, when }, () =>
+        withDeadline(allowedMs, signal, (within) => abortedAfterwards(within, work)),
+      );
+    } catch (error) {
+      signal.throwIfAborted();
+      throw this.#named(error);
     }
   }
 

@@ -3,6 +3,7 @@ import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { integer } from '../../../base/core/parameters/fields.ts';
 import { parasError } from '../../../base/core/parameters/violation.ts';
 import { sleep } from '../../../base/core/timing.ts';
+import { isPassingFault } from '../../../base/engines/faults.ts';
 import { defineMission } from '../../../control/jobs/mission.ts';
 import {
   parallel,
@@ -11,7 +12,6 @@ import {
   type Step,
   type StepContext,
 } from '../../../control/jobs/plan.ts';
-import { isPassingFault } from '../../../control/jobs/retry.ts';
 import type { Services } from '../../../control/jobs/services.ts';
 import { cutoverField, cutoverTime, isDue } from '../../../control/missions/clusters/cutover.ts';
 import { alone, settled } from './keep/advance.ts';

@@ -1,10 +1,10 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import Value from 'typebox/value';
-import { isDeadlineError, withDeadline } from '../../../base/core/abort.ts';
+import { withDeadline } from '../../../base/core/abort.ts';
 import { errorText, KlusterError, toKlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { clusterId } from '../../../base/core/ids.ts';
+import { isPassingFault } from '../../../base/engines/faults.ts';
 import { isStaleEpoch } from '../../../control/jobs/environment.ts';
-import { isPassingFault } from '../../../control/jobs/retry.ts';
 import type { Services } from '../../../control/jobs/services.ts';
 import { pairInvitations } from '../catalog/invitations.ts';
 import { invited } from '../core/invitation.ts';
@@ -81,7 +81,6 @@ export async function answerPeer(
     // The caller must not take a lost term of this manager for its own.
     const mayPass =
       isPassingFault(error) ||
-      isDeadlineError(error) ||
       isStaleEpoch(error) ||
       (error instanceof KlusterError && error.kind === 'not_leader');
     return {

@@ -1,8 +1,7 @@
 import { defineOperation, type OperationContext } from '../../../../agent/operations/operation.ts';
 import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { doubledDelayMs, sleep } from '../../../../base/core/timing.ts';
-import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
-import { SourceChanged } from '../../../../base/changes/postgres/source-shards.ts';
+import { isLastingFault, isResumable } from '../../../../base/engines/faults.ts';
 import { startPeriodic } from '../../../../base/system/periodic.ts';
 import { ImportRequest } from '../../core/import-request.ts';
 import type { WayBackFacts } from '../../core/way-back.ts';
@@ -18,26 +17,6 @@ const reportMs = 500;
  * while it moves.
  */
 const mostRefusals = 6;
-
-/** Classes of SQLSTATEs: missing features, data, constraints, names, rights, limits, and errors of functions. */
-const refusing = /^(?:0A|2[1-37BF]|38|39|42|44|54|P0)/;
-const passingKinds: ReadonlySet<string> = new Set([
-  'import_source_unreachable',
-  'shard_not_found',
-  'step_deadline',
-]);
-const stoppingKinds: ReadonlySet<string> = new Set(['binary_log_unreadable', 'move_interrupted']);
-
-function isRefusal(error: unknown): error is KlusterError {
-  if (error instanceof EngineSqlError) return refusing.test(error.sqlState ?? '');
-  return error instanceof KlusterError && stoppingKinds.has(error.kind);
-}
-
-function mayPass(error: unknown): boolean {
-  if (error instanceof SourceChanged || error instanceof RowNotFound || error instanceof EngineSqlError)
-    return true;
-  return error instanceof KlusterError && passingKinds.has(error.kind);
-}
 
 async function persevere(context: OperationContext, request: ImportRequest): Promise<never> {
   const { signal } = context;
@@ -72,8 +51,8 @@ async function persevere(context: OperationContext, request: ImportRequest): Pro
       const following = { ...events, writer: request, source, comp, logAccount, signal, stale: now.stale };
       const error = await followBack(following).catch((thrown: unknown) => thrown);
       signal.throwIfAborted();
-      if (isRefusal(error)) now.refusals += 1;
-      else if (!mayPass(error)) throw error;
+      if (isLastingFault(error)) now.refusals += 1;
+      else if (!(error instanceof RowNotFound) && !isResumable(error)) throw error;
       if (now.refusals === mostRefusals)
         throw new KlusterError('import_way_back_stopped', errorText(error), { cause: error });
       if (error instanceof RowNotFound) now.stale.push(error.table);

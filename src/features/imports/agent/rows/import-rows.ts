@@ -2,6 +2,7 @@ import type { Static } from 'typebox';
 import { linkedSignal } from '../../../../base/core/abort.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { sleep } from '../../../../base/core/timing.ts';
+import { isResumable } from '../../../../base/engines/faults.ts';
 import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
 import type { SqlSession } from '../../../../base/engines/sql.ts';
 import type { RowsOptions } from '../../core/rows-progress.ts';
@@ -34,7 +35,7 @@ import { compareTables } from './comparison.ts';
 import { Following } from './following.ts';
 import { InitialCopy } from './initial-copy.ts';
 import { applyRevision, unfinishedRevision } from './revision-steps.ts';
-import { endTargetSessions, mayPass, patiently, withTarget, type RowsRun } from './rows-run.ts';
+import { endTargetSessions, patiently, withTarget, type RowsRun } from './rows-run.ts';
 import { SourceChanges, UnfitChange } from './source-changes.ts';
 
 export interface RowsOrder extends Omit<RowsRun, 'progress'>, Static<typeof RowsOptions> {
@@ -227,7 +228,7 @@ async function attempt(order: RowsOrder, ages: WalAges, refused: Set<number>): P
       await Promise.race([copyAndFollow(run, start), watchSource(run)]);
       return true;
     } catch (error) {
-      if (mayPass(error)) throw error;
+      if (isResumable(error)) throw error;
       // DDL has many symptoms, such as a row that violates a key which only the cluster still has.
       if (await withControl(run, (source) => isOutdated(run, source))) return false;
       const isFirstRefusal = error instanceof RefusedChange && !refused.has(error.oid);

@@ -1,5 +1,6 @@
-import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
-import { sleep } from '../../../../base/core/timing.ts';
+import { errorText } from '../../../../base/core/errors/kluster-error.ts';
+import { fixedDelay, retry } from '../../../../base/core/retry.ts';
+import { isResumable } from '../../../../base/engines/faults.ts';
 import {
   closePostgres,
   openPostgres,
@@ -8,7 +9,6 @@ import {
   type PostgresLink,
 } from '../../../../base/engines/postgres/connection.ts';
 import { settingsStatement } from '../../../../base/engines/postgres/session-settings.ts';
-import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
 import type { SqlAddress, SqlSession } from '../../../../base/engines/sql.ts';
 import type { ImportPlan } from '../../core/plan.ts';
 import type { RowsFacts } from '../../core/rows-progress.ts';
@@ -40,28 +40,13 @@ export interface RowsRun {
 const connectTimeoutMs = 10_000;
 const againMs = 500;
 
-/** Errors in data, names, permissions or features stay. Servers that are away come back, and locks are released. */
-export function mayPass(error: unknown): boolean {
-  if (error instanceof EngineSqlError) return !/^(?:0A|22|23|3D|3F|42|54)/u.test(error.sqlState ?? '');
-  const passing = ['import_source_unreachable', 'import_source_refused', 'step_deadline'];
-  return error instanceof KlusterError && passing.includes(error.kind);
-}
-
 /** Repeats the work while a server is away. The manager ends an import that waits too long, because its slot grows. */
 export async function patiently<T>(
   { signal, report }: Pick<RowsRun, 'signal' | 'report'>,
   work: () => Promise<T>,
 ): Promise<T> {
-  for (;;) {
-    try {
-      return await work();
-    } catch (error) {
-      signal.throwIfAborted();
-      if (!mayPass(error)) throw error;
-      report({ error: errorText(error), lagMs: null });
-    }
-    await sleep(againMs, signal);
-  }
+  const beforeWait = (error: unknown): void => report({ error: errorText(error), lagMs: null });
+  return retry({ ...fixedDelay(againMs), signal, when: isResumable, beforeWait }, () => work());
 }
 
 const settingsFor = ({ name, turn, plan: { searchPath } }: RowsRun): Readonly<Record<string, string>> => ({
@@ -116,7 +101,7 @@ export async function openTarget(run: RowsRun): Promise<TargetLink> {
     try {
       return await connect(run, comp);
     } catch (error) {
-      if (!mayPass(error)) throw error;
+      if (!isResumable(error)) throw error;
       failure = error;
     }
   }

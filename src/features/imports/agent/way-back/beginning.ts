@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { GtidSet } from '../../../../base/core/gtid-set.ts';
+import { SourceChanged } from '../../../../base/engines/faults.ts';
 import type { SqlSession } from '../../../../base/engines/sql.ts';
-import { SourceChanged, SourceShards } from '../../../../base/changes/postgres/source-shards.ts';
+import { SourceShards } from '../../../../base/changes/postgres/source-shards.ts';
 import type { Layouts, WayBackPosition } from '../../core/way-back.ts';
 import { readClusterTables, type Part } from '../../engines/postgres/way-back/cluster-tables.ts';
 import { readOldTables, type OldTable } from '../../engines/postgres/way-back/old-tables.ts';

@@ -1,13 +1,14 @@
 import type { GtidEvent } from '../../../../base/core/binary-log/gtid-events.ts';
 import { GtidSet } from '../../../../base/core/gtid-set.ts';
 import { withAll, type Opener } from '../../../../base/core/worker-pool.ts';
+import { SourceChanged } from '../../../../base/engines/faults.ts';
 import { copiesDatabase } from '../../../../base/engines/mysql/user-tables.ts';
 import type { SqlAddress } from '../../../../base/engines/sql.ts';
 import type { ChangedRows } from '../../../../base/changes/rows/change-queue.ts';
 import type { RemoteTable } from '../../../../base/changes/rows/row-events.ts';
 import type { ChangeSource, Read } from '../../../../base/changes/pipeline/follow.ts';
 import { ShardChanges, type ShardWriter } from '../../../../base/changes/shard-changes.ts';
-import { SourceChanged, type SourceShards } from '../../../../base/changes/postgres/source-shards.ts';
+import type { SourceShards } from '../../../../base/changes/postgres/source-shards.ts';
 import type { WayBackPosition } from '../../core/way-back.ts';
 import type { Part } from '../../engines/postgres/way-back/cluster-tables.ts';
 

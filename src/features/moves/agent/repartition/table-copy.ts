@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { LoggedStatement } from '../../../../base/core/binary-log/branch-steps.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import { SourceChanged } from '../../../../base/engines/faults.ts';
 import {
   readTableShape,
   type TablePart,
@@ -18,7 +19,7 @@ import { copyRows } from '../../../../base/changes/pipeline/copy.ts';
 import { Follower } from '../../../../base/changes/pipeline/follow.ts';
 import type { CopyNotes } from '../../../../base/changes/copy-notes.ts';
 import { SourcePart } from '../../../../base/changes/postgres/source-part.ts';
-import { SourceChanged, SourceShards } from '../../../../base/changes/postgres/source-shards.ts';
+import { SourceShards } from '../../../../base/changes/postgres/source-shards.ts';
 import { targetOf, TargetTable, type Targets } from './target-table.ts';
 
 type TableName = Pick<TableShape, 'schema' | 'name'>;

@@ -6,11 +6,11 @@ import { errorText, fromReport, KlusterError } from '../../../../base/core/error
 import { GtidSet } from '../../../../base/core/gtid-set.ts';
 import { isInUse, type HostPort } from '../../../../base/core/model.ts';
 import { sleep } from '../../../../base/core/timing.ts';
+import { hasLastingKind, isPassingFault } from '../../../../base/engines/faults.ts';
 import type { TableName } from '../../../../base/engines/mysql/user-tables.ts';
 import type { CopiedTable } from '../../engines/mysql/copy-in-ranges.ts';
 import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
 import type { RetryPolicy } from '../../../../control/jobs/plan.ts';
-import { isPassingFault } from '../../../../control/jobs/retry.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { failoverRetry } from '../../../../control/missions/nodes/instances.ts';
 import type { NodePlace, ShardNow } from '../../../../control/missions/nodes/shard-now.ts';
@@ -34,13 +34,6 @@ export type Follower = Pick<Context, 'services' | 'signal'>;
 const Facts = Type.Object({ gtids: Type.String(), lagMs: Type.Number(), transactions: Type.Number() });
 export type FollowFacts = Static<typeof Facts>;
 
-/** Errors that a retry cannot solve. */
-const finalKinds: ReadonlySet<string> = new Set([
-  'move_interrupted',
-  'moving_table_defined',
-  'binary_log_unreadable',
-  'moved_rows_differ',
-]);
 /** In ms, between checks for new changes when nobody waits for them. */
 export const calmMs = 250;
 
@@ -106,7 +99,7 @@ export async function follow(
     throw error;
   });
   const failure = former === null || former.error === null ? null : fromReport(former.error);
-  if (failure !== null && isFinalFailure(failure)) throw failure;
+  if (failure !== null && hasLastingKind(failure)) throw failure;
   // After a failover, the former primary may still have the operation.
   if (former === null) await unfollowFormer(context, following);
   return agent.beginOperation(key, { kind, request }, { signal });
@@ -178,13 +171,10 @@ export async function followFacts(
   return Check(Facts, facts) ? facts : null;
 }
 
-export const isFinalFailure = (error: unknown): boolean =>
-  error instanceof KlusterError && finalKinds.has(error.kind);
-
 /** Whether the same work may succeed later, for example after a failover. */
 export function mayPass(error: unknown): boolean {
   if (error instanceof EngineSqlError || !(error instanceof KlusterError)) return isPassingFault(error);
-  return !isFinalFailure(error);
+  return !hasLastingKind(error);
 }
 
 /** For steps that use both shards, each of which may fail over meanwhile. */

@@ -1,3 +1,4 @@
+import { fixedDelay, retry } from '../../../../base/core/retry.ts';
 import type { ExpandPrepared } from '../../../../control/catalog/moves/move-plan.ts';
 import {
   findReroute,
@@ -165,14 +166,8 @@ async function reopen(session: SqlSession, move: Move): Promise<void> {
 
 /** Retries work a few times that must not fail while applications wait. */
 async function insist<T>({ signal }: Context, work: (again: boolean) => Promise<T>): Promise<T> {
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      return await work(attempt > 1);
-    } catch (error) {
-      if (attempt === insistence) throw error;
-      await sleep(pauses.firstDelayMs, signal);
-    }
-  }
+  const retries = { ...fixedDelay(pauses.firstDelayMs), signal, attempts: insistence, when: () => true };
+  return retry(retries, (number) => work(number > 1));
 }
 
 async function attempt(context: Context, move: Move, following: Following): Promise<Switched> {

@@ -2,6 +2,7 @@ import Value from 'typebox/value';
 import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { clusterId } from '../../../../base/core/ids.ts';
 import { until } from '../../../../base/core/timing.ts';
+import { hasLastingKind } from '../../../../base/engines/faults.ts';
 import { executedGtids } from '../../../../base/engines/mysql/replication/gtid.ts';
 import {
   expandPrepared,
@@ -13,15 +14,7 @@ import { openWays } from '../../../../control/queries/tables/taken-tables.ts';
 import { readPosition, storePosition } from '../../engines/mysql/row-applier.ts';
 import { dropTables, exists, unlinkTables } from '../../../../base/engines/mysql/table-copies.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
-import {
-  follow,
-  followFacts,
-  isFinalFailure,
-  unfollow,
-  unfollowFormer,
-  type Follower,
-  type Following,
-} from './follower.ts';
+import { follow, followFacts, unfollow, unfollowFormer, type Follower, type Following } from './follower.ts';
 import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
 import { followingBackOf, moveOf, type Move } from './move.ts';
 
@@ -92,7 +85,7 @@ export async function keepWayBack(follower: Follower, way: WayBack): Promise<voi
     signal.throwIfAborted();
     if (error instanceof KlusterError && error.kind === 'moving_table_defined')
       return closeWayBack(follower, way, errorText(error));
-    if (!isFinalFailure(error)) {
+    if (!hasLastingKind(error)) {
       // The replication may write to a server that is no longer the primary.
       await unfollow(follower, following);
       throw error;

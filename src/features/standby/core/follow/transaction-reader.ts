@@ -1,11 +1,9 @@
-import { branchStepOf, loggedStatement } from '../../../../base/core/binary-log/branch-steps.ts';
 import { eventHeader, logEvents } from '../../../../base/core/binary-log/log-events.ts';
-import { Savepoints } from '../../../../base/core/binary-log/savepoints.ts';
+import { TransactionDecoder } from '../../../../base/core/binary-log/transaction-decoder.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
-import { rowEvents } from '../../../../base/changes/rows/change-queue.ts';
 import { endOfStatement, rowFlagsAt } from '../../../../base/changes/rows/row-changes.ts';
 import { readTableName, tableNumber } from '../../../../base/changes/rows/row-events.ts';
-import type { Branch, ShardTransaction } from './items.ts';
+import type { ShardTransaction } from './items.ts';
 import { readLoggedDefinition } from './logged-definition.ts';
 
 export interface TransactionSink {
@@ -22,11 +20,6 @@ const serverAt = 5;
 /** No node has this id. A replica of the standby would skip events with its own one. */
 const noServer = 0xff_ff_ff_ff;
 
-const branchSteps: Readonly<Record<string, Branch['step']>> = {
-  START: 'prepare',
-  COMMIT: 'commit',
-  ROLLBACK: 'rollback',
-};
 /** The accounts of the two clusters differ, and the rest concerns only one server. */
 const ofOneSide =
   /^\s*(?:(?:CREATE|ALTER|DROP|RENAME)\s+(?:USER|ROLE|SERVER|INSTANCE)|GRANT|REVOKE|SET\s+(?:PASSWORD|DEFAULT\s+ROLE)|FLUSH)\b/i;
@@ -45,18 +38,18 @@ export class TransactionReader {
   #rows: Buffer[] = [];
   #bytes = 0;
   #pieces = 0;
-  readonly #savepoints = new Savepoints();
-  #hasBegun = false;
-  readonly found: Pick<ShardTransaction, 'branch' | 'defines' | 'undone'> = {
-    branch: null,
-    defines: false,
-    undone: this.#savepoints.undone,
-  };
+  readonly #decoder = new TransactionDecoder();
+  #defines = false;
 
   /** @param ownDatabases each cluster has its own data in them */
   constructor(sink: TransactionSink, ownDatabases: ReadonlySet<string>) {
     this.#sink = sink;
     this.#ownDatabases = ownDatabases;
+  }
+
+  get found(): Pick<ShardTransaction, 'branch' | 'defines' | 'undone'> {
+    const { branch, undone } = this.#decoder;
+    return { branch, defines: this.#defines, undone };
   }
 
   /**
@@ -66,14 +59,14 @@ export class TransactionReader {
   read(event: Buffer): void {
     const type = event.readUInt8(eventHeader.typeAt);
     const body = event.subarray(eventHeader.bytes);
-    if (rowEvents.has(type)) this.#readRows(event, body);
-    else if (type === logEvents.tableMap) {
-      if (!this.#ownDatabases.has(readTableName(body).database)) this.#maps.set(tableNumber(body), event);
-    } else if (type === logEvents.statement) this.#readStatement(event, body);
-    // Its first byte marks a commit in one phase.
-    else if (type === logEvents.xaPrepare && body.readUInt8(0) !== 0) this.found.branch = null;
-    else if (type === logEvents.incident)
-      throw cannotFollow('its server could not write a change to the binary log');
+    // A savepoint lies between two pieces.
+    if (type === logEvents.statement) this.endPiece();
+    const content = this.#decoder.read(type, body, this.#pieces);
+    if (content.kind === 'gap') throw cannotFollow('its server could not write a change to the binary log');
+    if (content.kind === 'rows') this.#readRows(event, body);
+    else if (content.kind === 'statement') this.#readDefinition(event, content.statement.text);
+    else if (content.kind === 'table' && !this.#ownDatabases.has(readTableName(body).database))
+      this.#maps.set(tableNumber(body), event);
   }
 
   #readRows(event: Buffer, body: Buffer): void {
@@ -106,25 +99,15 @@ export class TransactionReader {
     this.#bytes = 0;
   }
 
-  #readStatement(event: Buffer, body: Buffer): void {
-    this.endPiece();
-    const { text } = loggedStatement(body);
-    const [, verb = '', xid = ''] = /^XA (\w+) (.+)$/.exec(text) ?? [];
-    const step = branchSteps[verb];
-    if (step !== undefined) this.found.branch = { step, name: branchStepOf(body)?.name ?? xid };
-    if (verb !== '' || text === 'BEGIN' || text === 'COMMIT') this.#hasBegun = true;
-    else if (!this.#savepoints.read(text, this.#pieces)) this.#readDefinition(event, text);
-  }
-
   #readDefinition(event: Buffer, text: string): void {
     const { databases } = readLoggedDefinition(event);
     const isOwn = (database: string): boolean => this.#ownDatabases.has(database);
     if (ofOneSide.test(text) || (databases !== null && databases.length > 0 && databases.every(isOwn)))
       return;
     if (ofFiles.test(text)) throw cannotFollow('a table was imported as a file, so its rows are in no log');
-    if (this.found.defines || this.#pieces > 0 || (this.#hasBegun && !text.endsWith(withRows)))
+    if (this.#defines || this.#pieces > 0 || (this.#decoder.hasBegun && !text.endsWith(withRows)))
       throw cannotFollow('its binary log has a change as a statement: binlog_format must be ROW');
-    this.found.defines = true;
+    this.#defines = true;
     this.#sink.statement(event);
   }
 }

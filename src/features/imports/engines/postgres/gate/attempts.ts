@@ -1,5 +1,5 @@
 import { KlusterError } from '../../../../../base/core/errors/kluster-error.ts';
-import { doubledDelayMs, sleep } from '../../../../../base/core/timing.ts';
+import { retry } from '../../../../../base/core/retry.ts';
 import { EngineSqlError } from '../../../../../base/engines/sql-error.ts';
 
 /** An attempt has given up before it changed who may write. The message says what it has waited for. */
@@ -37,20 +37,19 @@ export async function inAttempts<T>(
   attempt: (number: number) => Promise<T>,
 ): Promise<T> {
   const deadline = performance.now() + patienceMs;
-  for (let number = 1; ; number++) {
-    try {
-      return await attempt(number);
-    } catch (error) {
-      const gaveUp = error instanceof GaveUp || isConflict(error);
-      if (signal.aborted || !(gaveUp || (reconnects && isServerAway(error)))) throw error;
-      if (performance.now() >= deadline) {
-        if (!gaveUp) throw error;
-        throw new KlusterError(
-          'import_switch_gave_up',
-          `could not ${goal} in ${String(number)} ${number === 1 ? 'attempt' : 'attempts'}: ${error.message}`,
-        );
-      }
-    }
-    await sleep(doubledDelayMs(delays, number), signal);
+  const gaveUp = (error: unknown): error is Error => error instanceof GaveUp || isConflict(error);
+  const when = (error: unknown): boolean => gaveUp(error) || (reconnects && isServerAway(error));
+  let count = 0;
+  try {
+    return await retry({ ...delays, signal, deadline: () => deadline, when }, (number) => {
+      count = number;
+      return attempt(number);
+    });
+  } catch (error) {
+    if (signal.aborted || !gaveUp(error)) throw error;
+    throw new KlusterError(
+      'import_switch_gave_up',
+      `could not ${goal} in ${String(count)} ${count === 1 ? 'attempt' : 'attempts'}: ${error.message}`,
+    );
   }
 }

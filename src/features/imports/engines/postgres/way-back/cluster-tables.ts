@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
 import Type, { type Static } from 'typebox';
+import { SourceChanged } from '../../../../../base/engines/faults.ts';
 import { quoteText } from '../../../../../base/engines/mysql/session/quote.ts';
 import { rowColumn, type Overflow } from '../../../../../base/engines/postgres/table-shape.ts';
 import type { SqlSession } from '../../../../../base/engines/sql.ts';
 import type { RemoteTable } from '../../../../../base/changes/rows/row-events.ts';
 import type { StoredType } from '../../../../../base/changes/rows/stored-value.ts';
-import { SourceChanged, SourceShards } from '../../../../../base/changes/postgres/source-shards.ts';
+import { SourceShards } from '../../../../../base/changes/postgres/source-shards.ts';
 import type { Layouts, WayBackScope } from '../../../core/way-back.ts';
 import { isOwn, listOf } from './catalog-sql.ts';
 import { typedRows } from '../definitions/catalog-query.ts';

@@ -1,8 +1,9 @@
 import { KlusterError } from '../../../../../base/core/errors/kluster-error.ts';
+import { SourceChanged } from '../../../../../base/engines/faults.ts';
 import type { SqlSession } from '../../../../../base/engines/sql.ts';
 import { violatedLogRules } from '../../../../../base/engines/mysql/move-obstacles.ts';
 import { logSettings } from '../../../../../base/changes/postgres/log-settings.ts';
-import { SourceChanged, SourceShards } from '../../../../../base/changes/postgres/source-shards.ts';
+import { SourceShards } from '../../../../../base/changes/postgres/source-shards.ts';
 import type { Relation } from '../../../core/plan.ts';
 import type { WayBackScope } from '../../../core/way-back.ts';
 import { readClusterTables } from './cluster-tables.ts';
