@@ -21,6 +21,7 @@ import { restoreObjects } from '../table-rows/large-objects.ts';
 import { withLoadingRole } from '../table-rows/loading-role.ts';
 import { hideRows, rowSecurityOf, secureTables } from '../table-rows/row-security.ts';
 import { storageParametersOf } from '../table-rows/storage-parameters.ts';
+import { persistenceOf } from '../table-rows/unlogged-tables.ts';
 import { defineOperation, type OperationContext } from '../../../agent/operations/operation.ts';
 
 const Passwords = Type.Object({ from: Type.String(), to: Type.String() });
@@ -65,6 +66,7 @@ export const copyTablesOperation = defineOperation({
     const taken = isRepeated ? undefined : complaints.join('\n').match(/relation .* already exists/)?.[0];
     if (taken !== undefined) throw new KlusterError('restored_table_exists', taken);
     const source = { ...request.from, password: passwords.from };
+    await copyPersistence(source, superuser, tables, signal);
     const security = await withTextSession(source, signal, (session) =>
       rowSecurityOf(session, tables, 'everywhere'),
     );
@@ -96,6 +98,20 @@ export const copyTablesOperation = defineOperation({
     return { complaints } satisfies Static<typeof CopiedTables>;
   },
 });
+
+async function copyPersistence(
+  source: Pipe['to'],
+  target: Pipe['to'],
+  tables: readonly SelectedTable[],
+  signal: AbortSignal,
+): Promise<void> {
+  const statements = await withTextSession(source, signal, (from) =>
+    persistenceOf(from, tables, 'distributed'),
+  );
+  await withTextSession(target, signal, async (to) => {
+    for (const statement of statements) await to.query(statement);
+  });
+}
 
 interface Pipe {
   readonly dump: readonly string[];

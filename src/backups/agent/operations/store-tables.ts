@@ -17,6 +17,7 @@ import { readRows } from '../table-rows/read-rows.ts';
 import { rowSecurityOf } from '../table-rows/row-security.ts';
 import { withSnapshot } from '../table-rows/snapshot.ts';
 import { storageParametersOf } from '../table-rows/storage-parameters.ts';
+import { persistenceOf } from '../table-rows/unlogged-tables.ts';
 import { withBackupPlace } from './backup-place.ts';
 import {
   ComputeDatabase,
@@ -85,6 +86,7 @@ async function store(context: OperationContext, request: Request, folder: Sealed
     const takenAt = new Date().toISOString();
     const dump = (options: readonly string[]) => definitions(context, request, passwords.compute, options);
     await add(await dump(['--section=pre-data']));
+    for (const statement of await persistenceOf(session, tables, 'partitioned')) await add(`${statement};\n`);
     for (const statement of await storageParametersOf(session, tables, 'partitioned'))
       await add(`${statement};\n`);
     for (const table of tables) for await (const lines of readRows(session, table)) await add(lines);
