@@ -228,3 +228,36 @@ select public.f()
 B: select public.f()
 select set_config('search_path', 'Public,"pg_catalog"', false); create function g() returns text language sql set work_mem = '1MB' set search_path from current as $$ select current_setting('search_path') $$
 B: select g()
+
+-- case: grantor-is-chosen-once
+begin; create role chosen_one
+B: create role chosen_two
+commit
+create role chosen_both in role chosen_one, chosen_two; create role chosen_reader; grant chosen_both to current_user
+create table t (id int); create table u (a int, b int); create schema s; create sequence s.n; create function f() returns int return 1
+grant select on t, s.n to chosen_one, chosen_two with grant option; grant select (a) on u to chosen_one with grant option; grant select on u to chosen_two with grant option; grant usage on schema s to chosen_one, chosen_two with grant option; grant execute on function f to chosen_one, chosen_two with grant option
+set role chosen_both; grant select on t to chosen_reader; grant select (a, b) on u to chosen_reader; grant usage on schema s to chosen_reader; grant select on all sequences in schema s to chosen_reader; grant execute on function f to chosen_reader; reset role
+B: select table_name, column_name, grantor from information_schema.column_privileges where grantee = 'chosen_reader'
+set role chosen_both; revoke select (a) on u from chosen_reader; reset role
+revoke select on t from chosen_one cascade
+B: select has_table_privilege('chosen_reader', 't', 'select'), has_column_privilege('chosen_reader', 'u', 'a', 'select')
+grant chosen_reader to chosen_both; set role chosen_both; drop owned by chosen_reader; reset role
+B: select has_schema_privilege('chosen_reader', 's', 'usage')
+
+-- case: temporary-child-on-other-node
+create table t (id int, n int constraint positive check (n > 0)); create table middle () inherits (t)
+B: create temp table c () inherits (middle); insert into c values (1, 1)
+alter table t add a int
+alter table t drop n
+alter table t alter n type bigint
+alter table t alter n set default 1
+alter table t add check (id > 0)
+alter table t drop constraint positive
+begin; savepoint s; alter table middle add a int
+rollback to s; alter table t add if not exists n int, drop if exists a; commit
+alter table only t alter n set default 2
+alter table t rename n to m
+B: select id, m from t
+B: drop table c
+alter table t add a int
+B: select a from middle

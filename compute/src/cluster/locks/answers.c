@@ -78,6 +78,10 @@ raise_answer(const KlusterAnswer *answer, const char *relation)
 		ereport(ERROR,
 				(errcode(answer->sqlstate), errmsg("could not obtain lock on relation \"%s\"", relation),
 				 errdetail("A session of compute node %u uses it.", answer->comp_id)));
+	if (answer->sqlstate == ERRCODE_FEATURE_NOT_SUPPORTED)
+		ereport(ERROR, (errcode(answer->sqlstate), errmsg("cannot alter temporary tables of other sessions"),
+						errdetail("A temporary table on compute node %u inherits from the table.",
+								  answer->comp_id)));
 	if (answer->sqlstate == ERRCODE_T_R_DEADLOCK_DETECTED)
 		ereport(ERROR,
 				(errcode(answer->sqlstate), errmsg("deadlock detected"),

@@ -23,6 +23,7 @@
 
 #include "base/caught.h"
 #include "base/worker.h"
+#include "cluster/locks/children.h"
 #include "cluster/locks/followed.h"
 #include "cluster/locks/holders.h"
 #include "cluster/locks/lock.h"
@@ -256,8 +257,11 @@ take_locks(void)
 	/* A lock that was granted may take the place of a stronger one. */
 	take_first(wanted, locker->settled);
 	release_unwanted(wanted);
-	if (locker->is_due)
-		take_first(wanted, list_length(wanted));
+	if (!locker->is_due)
+		return;
+	take_first(wanted, list_length(wanted));
+	for (int i = locker->settled; i < list_length(wanted) && !goes_on_by_itself(); i++)
+		kluster_check_children(list_nth(wanted, i), held);
 }
 
 static void

@@ -3,9 +3,11 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "catalog/index.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_constraint.h"
 #include "catalog/pg_inherits.h"
 #include "commands/tablecmds.h"
 #include "miscadmin.h"
@@ -13,8 +15,10 @@
 #include "storage/lmgr.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
+#include "utils/syscache.h"
 
 #include "base/compat.h"
+#include "cluster/locks/children.h"
 #include "cluster/locks/table_locks.h"
 #include "definitions/distribution/request.h"
 #include "definitions/indexes/reindex.h"
@@ -166,6 +170,60 @@ alter_mode(const AlterTableStmt *statement)
 													: AlterTableGetLockLevel(statement->cmds);
 }
 
+static bool
+is_inheritable_check(Oid constraint)
+{
+	HeapTuple row = SearchSysCacheCopy1(CONSTROID, ObjectIdGetDatum(constraint));
+	Form_pg_constraint form = row == NULL ? NULL : (Form_pg_constraint) GETSTRUCT(row);
+
+	return form != NULL && form->contype == CONSTRAINT_CHECK && !form->connoinherit;
+}
+
+/* What is dropped with ONLY becomes the children's own. */
+static bool
+changes_children(Oid relid, const AlterTableCmd *command, bool recurses)
+{
+	switch (command->subtype)
+	{
+		case AT_AddColumn:
+			return get_attnum(relid, castNode(ColumnDef, command->def)->colname) == InvalidAttrNumber;
+		case AT_DropColumn:
+			return get_attnum(relid, command->name) != InvalidAttrNumber;
+		case AT_AddConstraint:
+			return castNode(Constraint, command->def)->contype == CONSTR_CHECK &&
+				   !castNode(Constraint, command->def)->is_no_inherit;
+		case AT_DropConstraint:
+			return is_inheritable_check(get_relation_constraint_oid(relid, command->name, true));
+		case AT_AlterColumnType:
+		case AT_DropExpression:
+			return true;
+		case AT_ColumnDefault:
+		case AT_SetNotNull:
+		case AT_DropNotNull:
+		case AT_SetStatistics:
+		case AT_SetStorage:
+			return recurses;
+		default:
+			return false;
+	}
+}
+
+/* Of the tables that are claimed so far. Partitions and their parents cannot have temporary children. */
+static void
+claim_children(Claim *claim, const AlterTableStmt *statement)
+{
+	Oid relid = kluster_named_relation(statement->relation);
+	bool changes = false;
+	ListCell *cell;
+
+	if (get_rel_relkind(relid) != RELKIND_FOREIGN_TABLE || get_rel_relispartition(relid))
+		return;
+	foreach(cell, statement->cmds)
+		changes |= changes_children(relid, lfirst(cell), statement->relation->inh);
+	foreach(cell, changes ? claim->tables : NIL)
+		claim->names = lappend(claim->names, kluster_children_lock(((KlusterLock *) lfirst(cell))->key));
+}
+
 static void
 claim_alteration(Claim *claim, const AlterTableStmt *statement)
 {
@@ -174,6 +232,7 @@ claim_alteration(Claim *claim, const AlterTableStmt *statement)
 
 	/* ATTACH and DETACH leave the other partitions alone. */
 	claim_own(claim, statement->relation, alter_mode(statement), first == NULL || !IsA(first, PartitionCmd));
+	claim_children(claim, statement);
 	foreach(cell, statement->cmds)
 		claim_referenced(claim, lfirst_node(AlterTableCmd, cell)->def);
 }

@@ -49,6 +49,7 @@
 #include "definitions/statements/ddl_drop.h"
 #include "definitions/statements/ddl_event.h"
 #include "definitions/statements/ddl_execute.h"
+#include "definitions/statements/ddl_grantor.h"
 #include "definitions/statements/ddl_matview.h"
 #include "definitions/statements/remote_rights.h"
 #include "definitions/tables/ddl_kept.h"
@@ -693,8 +694,11 @@ kluster_define(const KlusterCall *call, KlusterLogEntry *entry)
 		case T_ReassignOwnedStmt:
 			reassign_owned(call);
 			break;
+		case T_DropOwnedStmt:
+			kluster_pass_on_with_grantors(call);
+			break;
 		case T_GrantStmt:
-			kluster_pass_on(call);
+			kluster_pass_on_with_grantors(call);
 			kluster_pass_on_privileges(castNode(GrantStmt, statement));
 			break;
 		case T_CommentStmt:
