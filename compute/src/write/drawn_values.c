@@ -7,6 +7,7 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "catalog/dependency.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_attrdef.h"
 #include "catalog/pg_depend.h"
 #include "catalog/pg_inherits.h"
@@ -147,6 +148,7 @@ kluster_read_ahead_with_draws(PlanState *node)
 typedef struct Triggers
 {
 	List *words;
+	bool hides_sequence;
 	List *filled; /* other tables, into which they may insert */
 } Triggers;
 
@@ -194,9 +196,32 @@ is_shared(const Triggers *triggers, Oid sequence)
 	if (get_rel_persistence(sequence) == RELPERSISTENCE_TEMP &&
 		(says(triggers, "currval") || says(triggers, "lastval")))
 		return true;
-	return ((says(triggers, "nextval") || says(triggers, "setval")) &&
+	return triggers->hides_sequence ||
+		   ((says(triggers, "nextval") || says(triggers, "setval")) &&
 			says(triggers, get_rel_name(sequence))) ||
 		   (triggers->filled != NIL && is_default_in(sequence, triggers->filled));
+}
+
+/* For a sequence that is not known before the statement runs. */
+static bool
+may_be_shared(const Triggers *triggers)
+{
+	return triggers->hides_sequence || says(triggers, "nextval") || says(triggers, "setval") ||
+		   triggers->filled != NIL ||
+		   ((says(triggers, "currval") || says(triggers, "lastval")) &&
+			OidIsValid(LookupNamespaceNoError("pg_temp")));
+}
+
+/* By their names, because the extension replaces the functions. */
+static bool
+uses_unknown_sequence(const FuncExpr *call)
+{
+	const char *name = get_func_name(call->funcid);
+
+	if (call->args == NIL)
+		return strcmp(name, "lastval") == 0;
+	return !IsA(linitial(call->args), Const) &&
+		   (strcmp(name, "nextval") == 0 || strcmp(name, "currval") == 0);
 }
 
 static bool
@@ -210,9 +235,8 @@ uses_shared(Node *node, void *argument)
 		return is_shared(triggers, castNode(NextValueExpr, node)->seqid);
 	if (IsA(node, Const) && (exprType(node) == REGCLASSOID || exprType(node) == OIDOID))
 		return is_shared(triggers, DatumGetObjectId(castNode(Const, node)->constvalue));
-	/* By its name, because the extension replaces the function. */
-	if (IsA(node, FuncExpr) && strcmp(get_func_name(castNode(FuncExpr, node)->funcid), "lastval") == 0)
-		return says(triggers, "nextval") || triggers->filled != NIL;
+	if (IsA(node, FuncExpr) && uses_unknown_sequence(castNode(FuncExpr, node)))
+		return may_be_shared(triggers);
 	return expression_tree_walker(node, uses_shared, argument);
 }
 
@@ -222,6 +246,7 @@ kluster_shares_sequence_with_triggers(ModifyTableState *node)
 	const TriggerDesc *all = node->resultRelInfo->ri_TrigDesc;
 	Triggers triggers = {NIL};
 	List *calls = NIL;
+	KlusterReliance reliance;
 
 	for (int i = 0; all != NULL && i < all->numtriggers; i++)
 		if (TRIGGER_FOR_ROW(all->triggers[i].tgtype) && !TRIGGER_FOR_AFTER(all->triggers[i].tgtype))
@@ -232,7 +257,9 @@ kluster_shares_sequence_with_triggers(ModifyTableState *node)
 		(IsA(outerPlanState(node), ResultState) && outerPlanState(outerPlanState(node)) == NULL) ||
 		!kluster_node_effects(outerPlanState(node)).is_volatile)
 		return false;
-	triggers.words = kluster_reliance_of(calls).words;
+	reliance = kluster_reliance_of(calls);
+	triggers.words = reliance.words;
+	triggers.hides_sequence = reliance.hides_sequence;
 	if (says(&triggers, "insert"))
 		triggers.filled = list_difference_oid(
 			kluster_named_objects(triggers.words).tables,

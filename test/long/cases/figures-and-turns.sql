@@ -55,6 +55,33 @@ select relname from pg_statio_user_tables order by pg_total_relation_size(relid)
 K: do $$ declare whole bigint := pg_total_relation_size('t_p0') + pg_total_relation_size('t_p1'); begin assert whole = (select sum(pg_total_relation_size(relid)) from pg_stat_user_tables); assert whole = (select sum(pg_total_relation_size(oid)) from pg_class where relkind = 'r' and relname like 't_p%'); assert whole = (select sum(pg_total_relation_size(relid)) from pg_partition_tree('t')); assert whole = (select total_bytes from kluster.table_sizes); end $$
 K: do $$ begin perform kluster.listed_sum(0, 0, ''); assert false; exception when invalid_parameter_value then end $$
 
+-- case: lists-with-sizes-and-parents
+create table t (id int primary key); create table p (id int) partition by list (id); create table c partition of p default
+K: alter table t set (distribute_by = id, partitions = 2)
+insert into t values (1); insert into p values (1)
+select relname, relkind, inhparent::regclass, pg_table_size(oid) > 0 from pg_class left join pg_inherits on inhrelid = oid where relkind in ('r', 'p') and relnamespace = 'public'::regnamespace
+select relname, pg_table_size(relid) > 0 from pg_stat_user_tables where not exists (select from pg_inherits where inhrelid = relid)
+select relname, pg_table_size(oid) > 0, (select sum(pg_table_size(inhrelid)) > 0 from pg_inherits where inhparent = oid) from pg_class where relnamespace = 'public'::regnamespace
+K: do $$ declare whole bigint := pg_total_relation_size('t_p0') + pg_total_relation_size('t_p1'); begin assert whole = (select sum(pg_total_relation_size(oid)) from pg_class join pg_inherits on inhrelid = oid where inhparent = 't'::regclass); end $$
+K: do $$ declare size bigint; begin select (select sum(pg_table_size(inhrelid)) from pg_inherits where inhparent = oid) into size from pg_class where relname = 't'; assert size > 0; end $$
+
+-- case: computed-sequences-in-triggers-of-early-rows
+create table t (id serial primary key, a int, b int)
+create function rows_of(int) returns int stable language plpgsql as $$ begin return (select count(*) from t); end $$
+create function f() returns trigger language plpgsql as $$ begin new.b := nextval(tg_argv[0]); return new; end $$; create trigger f before insert on t for each row execute function f('t_id_seq')
+insert into t (a) select rows_of(g) from generate_series(1, 3) g returning *
+create or replace function f() returns trigger language plpgsql as $$ begin new.b := currval(pg_get_serial_sequence(tg_table_name, 'id')); return new; end $$
+insert into t (a) select rows_of(g) from generate_series(1, 3) g returning *
+create or replace function f() returns trigger language plpgsql as $$ begin execute 'select nextval(''' || tg_table_name || '_id_seq'')' into new.b; return new; end $$
+insert into t (a) select rows_of(g) from generate_series(1, 3) g returning *
+create function drawn() returns int return nextval('t_id_seq'); create or replace function f() returns trigger language plpgsql as $$ begin new.b := drawn(); return new; end $$
+insert into t (a) select rows_of(g) from generate_series(1, 3) g returning *
+create or replace function f() returns trigger language plpgsql as $$ begin new.b := nextval('t_id_seq'); return new; end $$
+insert into t select nextval(pg_get_serial_sequence('t', 'id')), rows_of(g) from generate_series(1, 3) g returning *
+create sequence other; create or replace function f() returns trigger language plpgsql as $$ begin new.b := nextval('public.other'::regclass); return new; end $$
+begin; delete from t; insert into t (a) select rows_of(g) from generate_series(1, 3) g returning *
+commit
+
 -- case: sequences-in-triggers-of-early-rows
 create sequence s; create temp sequence own; create table t (id int primary key, a int, b int); create table log (id int default nextval('s') primary key)
 create function rows_of(int) returns int stable language plpgsql as $$ begin return (select count(*) from t); end $$

@@ -96,6 +96,27 @@ note_written_setting(Search *search, const char *argument)
 		search->found.on_any_setting = true;
 }
 
+static bool
+changes_sequence(const char *function)
+{
+	return strcmp(function, "nextval") == 0 || strcmp(function, "setval") == 0;
+}
+
+/* Is the argument a literal of simple words, such as 'public.s' or 's'::regclass? */
+static bool
+is_plain_name(const char *argument)
+{
+	if (*argument++ != '\'')
+		return false;
+	while (isalnum((unsigned char) *argument) || IS_HIGHBIT_SET(*argument) || strspn(argument, "_.\"") > 0)
+		argument++;
+	if (*argument++ != '\'')
+		return false;
+	while (isalpha((unsigned char) *argument) || strspn(argument, ":" BLANKS) > 0)
+		argument++;
+	return *argument == ')' || *argument == ',';
+}
+
 static void
 note_namesakes(Search *search, const char *name)
 {
@@ -135,6 +156,8 @@ note_text(Search *search, const char *text)
 			no_query_until = at + 1 + strcspn(at + 1, "()\n");
 		else if (strcmp(word, "distinct") == 0)
 			no_query_until = at + 1;
+		if (*at == '(' && changes_sequence(word))
+			search->found.hides_sequence |= !is_plain_name(at + 1 + strspn(at + 1, BLANKS));
 		if (*at == '(' && strcmp(word, "current_setting") == 0)
 			note_written_setting(search, at + 1 + strspn(at + 1, BLANKS));
 		else if (*at == '(')
@@ -239,6 +262,9 @@ note_node(Node *node, void *context)
 		}
 		return query_tree_walker((Query *) node, note_node, search, 0);
 	}
+	if (IsA(node, FuncExpr))
+		search->found.hides_sequence |= call->funcid == F_NEXTVAL || call->funcid == F_SETVAL_REGCLASS_INT8 ||
+										call->funcid == F_SETVAL_REGCLASS_INT8_BOOL;
 	if (IsA(node, SQLValueFunction) && exprType(node) == NAMEOID)
 		note_word(search,
 				  ((SQLValueFunction *) node)->op == SVFOP_CURRENT_SCHEMA ? "current_schema" : "user");

@@ -19,13 +19,14 @@ typedef struct KlusterReliance
 	List *settings;		 /* further names */
 	uint64 digest;		 /* of their values when it was found */
 
-	List *words;	/* String nodes, from the bodies of functions */
-	List *searched; /* those of them that are looked up in the reader's search path */
-	bool is_opaque; /* a function can run queries that its words do not show */
-	bool has_times; /* apart from the objects that the words name */
-	uint64 zone;	/* digests of the time zone, ... */
-	uint64 path;	/* ... the search path ... */
-	uint64 names;	/* ... and what it has found */
+	List *words;		 /* String nodes, from the bodies of functions */
+	List *searched;		 /* those of them that are looked up in the reader's search path */
+	bool is_opaque;		 /* a function can run queries that its words do not show */
+	bool hides_sequence; /* a function can change a sequence that its words do not name */
+	bool has_times;		 /* apart from the objects that the words name */
+	uint64 zone;		 /* digests of the time zone, ... */
+	uint64 path;		 /* ... the search path ... */
+	uint64 names;		 /* ... and what it has found */
 } KlusterReliance;
 
 /* In the current memory context. */

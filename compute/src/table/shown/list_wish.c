@@ -311,13 +311,16 @@ kluster_list_wish(Query *query)
 {
 	Findings found = {.wish.parts = KLUSTER_NAMED_PARTS};
 	KlusterListWish *wish = &found.wish;
+	bool adds_children;
 
 	(void) visit((Node *) query, &(Search){.found = &found, .selects = true});
 	/* The test may come later: on a translation of the kind, or in the client. */
 	wish->is_list |= found.reads_kind && !found.needs_partitioned && !found.names_relation;
-	/* A statement that knows of partitions may add their figures up itself. */
+	/* A statement that asks for partitions may add their figures up itself. A list of ordinary tables finds none in pg_inherits. */
+	adds_children =
+		found.reads_children && (found.needs_partitioned || (found.names_relation && !wish->is_list));
 	if (found.reads_figures &&
-		(wish->parts != KLUSTER_NAMED_PARTS || found.reads_children || found.reads_partition_keys))
+		(wish->parts != KLUSTER_NAMED_PARTS || adds_children || found.reads_partition_keys))
 		wish->parts = KLUSTER_ALL_PARTS;
 	else
 		wish->is_list |= found.reads_figures && !found.needs_partitioned;
