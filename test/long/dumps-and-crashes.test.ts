@@ -4,6 +4,7 @@ import { promisify } from 'node:util';
 import type { Client } from 'pg';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { storageParametersOf } from '../../src/backups/agent/table-rows/storage-parameters.ts';
+import { persistenceOf } from '../../src/backups/agent/table-rows/unlogged-tables.ts';
 import { withMysql } from '../../src/engines/mysql/session/connection.ts';
 import { withTextSession } from '../../src/engines/postgres/text-session.ts';
 import { textOf } from '../../src/engines/sql.ts';
@@ -75,6 +76,19 @@ test('changes of large objects of an earlier version survive a crash before the 
   expect(await valueOf(after, objects)).toBe('1new1');
 });
 
+test('ANALYZE within the sample of a VACUUM is refused', async () => {
+  const session = await node.session();
+  await session.query(`CREATE TABLE sampled (n int); INSERT INTO sampled VALUES (1);
+    CREATE FUNCTION analyzes() RETURNS int LANGUAGE plpgsql
+      AS $$ BEGIN IF current_setting('app.nests', true) = 'on' THEN ANALYZE public.one; END IF; RETURN 0; END $$;
+    CREATE FUNCTION same(n int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN n + public.analyzes(); END $$`);
+  await session.query("CREATE INDEX ON sampled (same(n)); SET app.nests = 'on'");
+  await expect(session.query('VACUUM sampled')).rejects.toThrow(
+    'ANALYZE cannot be executed from VACUUM or ANALYZE',
+  );
+  await session.query('RESET app.nests; ANALYZE sampled; DROP TABLE sampled');
+});
+
 async function run(program: 'pg_dump' | 'pg_restore', ...options: readonly string[]): Promise<string> {
   const { hostaddr, port, user, password } = node.address;
   const { file, args } = (await postgresWithExtension()).command(program, options);
@@ -142,6 +156,63 @@ describe('with two nodes', () => {
         expect(await storageParametersOf(session, tables, 'partitioned')).toEqual([...parts, plain]);
       },
     );
+  });
+
+  test('logical backups have UNLOGGED', async () => {
+    await (
+      await node.session()
+    ).query(`CREATE UNLOGGED TABLE fast (id serial PRIMARY KEY); ALTER SEQUENCE fast_id_seq SET LOGGED;
+      CREATE TABLE safe (id int PRIMARY KEY); CREATE UNLOGGED TABLE linked (id int REFERENCES fast REFERENCES safe);
+      CREATE TABLE wide (id int) WITH (distribute_by = id, partitions = 2); ALTER TABLE wide SET UNLOGGED`);
+    const tables = ['fast', 'safe', 'linked', 'wide', 'wide_p0', 'wide_p1'].map((table) => ({
+      schema: 'public',
+      table,
+      hasRows: true,
+    }));
+    const statements = (...parts: readonly string[]) => [
+      ...['fast', 'linked', ...parts].map((name) => `ALTER TABLE public.${name} SET UNLOGGED`),
+      'ALTER SEQUENCE public.fast_id_seq SET LOGGED',
+    ];
+    await withTextSession(
+      { ...node.address, database: 'postgres' },
+      AbortSignal.timeout(30_000),
+      async (session) => {
+        expect(await persistenceOf(session, tables, 'distributed')).toEqual(statements());
+        expect(await persistenceOf(session, tables, 'partitioned')).toEqual(statements('wide_p0', 'wide_p1'));
+      },
+    );
+  });
+
+  test('TRUNCATE resets the size on the other node without a sample', async () => {
+    const [here, there] = [await node.session(), await other.session()];
+    await here.query('CREATE TABLE emptied (n int) WITH (distribute_by = n, partitions = 2)');
+    await here.query('INSERT INTO emptied SELECT generate_series(1, 20); ANALYZE emptied');
+    const sum = () => valueOf(there, "SELECT sum(reltuples)::text FROM pg_class WHERE relname ~ '^emptied'");
+    await expect.poll(sum, patiently).toBe('40');
+    await here.query('TRUNCATE emptied');
+    await expect.poll(sum, patiently).toBe('-3');
+  });
+
+  test('disabled triggers and keys stay so when their table is distributed', async () => {
+    const [here, there] = [await node.session(), await other.session()];
+    await here.query(`CREATE TABLE top (id int PRIMARY KEY);
+      CREATE TABLE middle (id int PRIMARY KEY REFERENCES top, boss int REFERENCES middle, later int);
+      CREATE TABLE bottom (id int REFERENCES middle);
+      CREATE FUNCTION fails() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'fired'; END $$;
+      CREATE TRIGGER fails BEFORE DELETE ON middle FOR EACH ROW EXECUTE FUNCTION fails()`);
+    await here.query(
+      'ALTER TABLE middle DISABLE TRIGGER ALL; ALTER TABLE middle ADD FOREIGN KEY (later) REFERENCES top',
+    );
+    await here.query('INSERT INTO middle VALUES (1, 9), (2, 1); INSERT INTO bottom VALUES (1)');
+    await here.query('ALTER TABLE middle SET (distribute_by = id, partitions = 2)');
+    for (const session of [here, there]) {
+      await session.query('DELETE FROM middle WHERE id = 1; INSERT INTO middle VALUES (1, 9)');
+      expect(await outcomeOf(session.query('INSERT INTO middle VALUES (3, NULL, 9)'))).toBe('23503');
+      expect(await outcomeOf(session.query('INSERT INTO bottom VALUES (9)'))).toBe('23503');
+    }
+    await here.query('ALTER TABLE middle ENABLE TRIGGER ALL');
+    expect(await outcomeOf(there.query('INSERT INTO middle VALUES (3)'))).toBe('23503');
+    expect(await outcomeOf(there.query('DELETE FROM middle'))).toBe('P0001');
   });
 
   test('the other node waits for the advisory lock of a crashed one', async () => {

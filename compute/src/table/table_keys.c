@@ -156,6 +156,33 @@ kluster_is_disabled_key(Oid relid, Oid constraint)
 	return list_member_oid(keys_of(relid)->disabled, constraint);
 }
 
+static void
+add_mark(Oid constraint, Oid relid)
+{
+	recordDependencyOn(&(ObjectAddress){ConstraintRelationId, constraint},
+					   &(ObjectAddress){RelationRelationId, relid}, DEPENDENCY_NORMAL);
+}
+
+void
+kluster_inherit_disabled_keys(Oid table, Oid part)
+{
+	ListCell *cell;
+
+	if (keys_of(table)->disabled == NIL)
+		return;
+	foreach(cell, kluster_foreign_keys_of(part, 0))
+	{
+		Oid origin = lfirst_oid(cell);
+
+		while (OidIsValid(origin) && !kluster_is_disabled_key(table, origin))
+			origin = kluster_read_foreign_key_entry(origin)->parent;
+		if (OidIsValid(origin))
+			add_mark(lfirst_oid(cell), part);
+	}
+	CacheInvalidateRelcacheByRelid(part);
+	CommandCounterIncrement();
+}
+
 void
 kluster_switch_keys(Oid relid, bool disables)
 {
@@ -163,8 +190,7 @@ kluster_switch_keys(Oid relid, bool disables)
 
 	foreach(cell, kluster_foreign_keys_of(relid, 0))
 		if (!find_mark(lfirst_oid(cell), relid, !disables) && disables)
-			recordDependencyOn(&(ObjectAddress){ConstraintRelationId, lfirst_oid(cell)},
-							   &(ObjectAddress){RelationRelationId, relid}, DEPENDENCY_NORMAL);
+			add_mark(lfirst_oid(cell), relid);
 	CacheInvalidateRelcacheByRelid(relid);
 	CommandCounterIncrement();
 }

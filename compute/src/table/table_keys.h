@@ -21,4 +21,7 @@ extern Bitmapset *kluster_foreign_key_columns(Oid relid);
 extern void kluster_switch_keys(Oid relid, bool disables);
 extern bool kluster_is_disabled_key(Oid relid, Oid constraint);
 
+/* For a new part of a table that is being distributed. */
+extern void kluster_inherit_disabled_keys(Oid table, Oid part);
+
 #endif

@@ -37,6 +37,7 @@
 #include "table/foreign_key.h"
 #include "table/options.h"
 #include "table/part.h"
+#include "table/table_keys.h"
 
 /* A key of a shard would tie partitions to the other table, so that no move could spread them. */
 static void
@@ -109,7 +110,10 @@ partition_table(Oid relid, const KlusterDistribution *distribution)
 		kluster_check_stable_hash(relid);
 	partitions = kluster_create_partitions(relid, distribution->partitions);
 	foreach(cell, partitions)
+	{
 		kluster_inherit_not_valid(relid, lfirst_oid(cell));
+		kluster_inherit_disabled_keys(relid, lfirst_oid(cell));
+	}
 	return partitions;
 }
 

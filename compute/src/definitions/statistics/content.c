@@ -217,7 +217,8 @@ kluster_import_statistics(Relation table, StringInfo content, bool only_missing)
 	if (!only_missing)
 	{
 		kluster_set_table_size(table, pages, rows);
-		kluster_show_analysis(RelationGetRelid(table), rows, is_automatic);
+		if (rows >= 0)
+			kluster_show_analysis(RelationGetRelid(table), rows, is_automatic);
 	}
 	CacheInvalidateRelcache(table);
 }

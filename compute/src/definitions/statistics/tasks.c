@@ -139,6 +139,17 @@ publish(Relation table, KlusterStoredTable *stored, bool is_automatic)
 	stored->changes = 0;
 }
 
+/* It is no sample, so the changes stay counted. Earlier versions would show the unknown size as a number of live rows. */
+static void
+publish_reset(Relation table, KlusterStoredTable *stored)
+{
+	if (stored->version == 0 || table->rd_rel->reltuples >= 0 || kluster_store_has_nodes_before(9))
+		return;
+	stored->version = kluster_store_content(&(KlusterStoredTable){.name = stored->name},
+											kluster_seal(kluster_export_statistics(table, true)));
+	set_own_version(RelationGetRelid(table), stored->version);
+}
+
 /* Returns false if this node cannot read them. */
 static bool
 try_import(Relation table, StringInfo content, bool only_missing)
@@ -315,6 +326,8 @@ work_on(Relation table, int tasks)
 			tasks |= KLUSTER_TO_CHECK;
 		set_own_version(RelationGetRelid(table), stored.version);
 	}
+	else if ((tasks & KLUSTER_TO_RESET) != 0)
+		publish_reset(table, &stored);
 	if (publishes)
 		publish(table, &stored, false);
 	if ((tasks & KLUSTER_TO_SAMPLE) != 0 && stored.version == 0 && managed_tables(table) != NIL)

@@ -18,7 +18,8 @@ typedef enum KlusterStatisticsTask
 	KLUSTER_TO_PUBLISH = 1, /* give the statistics of this node to the others */
 	KLUSTER_TO_LOAD = 2,	/* take those of another node */
 	KLUSTER_TO_CHECK = 4,	/* take a sample if statistics are missing or outdated */
-	KLUSTER_TO_SAMPLE = 8	/* take one if none are stored, because DDL has deleted them */
+	KLUSTER_TO_SAMPLE = 8,	/* take one if none are stored, because DDL has deleted them */
+	KLUSTER_TO_RESET = 16	/* tell the others that TRUNCATE has reset the size */
 } KlusterStatisticsTask;
 
 typedef struct KlusterActivity

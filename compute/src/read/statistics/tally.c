@@ -188,6 +188,7 @@ forget_size(Oid relid)
 	if (kluster_analyzed_rows(relid) < 0)
 		return;
 	CommandCounterIncrement();
+	kluster_order_tasks_at_commit(relid, KLUSTER_TO_RESET);
 	catalog = table_open(RelationRelationId, RowExclusiveLock);
 	row = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(relid));
 	((Form_pg_class) GETSTRUCT(row))->reltuples = -1;
@@ -208,7 +209,7 @@ kluster_count_truncation(Oid relid)
 	SET_LOCKTAG_RELATION(tag, MyDatabaseId, whole);
 	if (OidIsValid(whole) && kluster_holds_tag(&tag, AccessExclusiveLock))
 		forget_size(whole);
-	/* Enough for a sample also of a small table, because the other compute nodes learn the size from it. */
+	/* Enough for a sample also of a small table, because compute nodes before 1.9 learn the size only from it. */
 	if (tally->analyzed > 0)
 		tally->changes += (int64) tally->analyzed + autovacuum_anl_thresh;
 	tally->rows = (KlusterOwnRows){0, 0};
