@@ -247,7 +247,7 @@ export interface SavedTransactions {
  * is kept until it is deleted, or for some days.
  */
 export interface OperationRequest {
-  /** A kind from `src/main/agent.ts`. */
+  /** A kind from the `agent.ts` of a feature. */
   readonly kind: string;
   /** Parameters of this kind; secrets are encrypted. */
   readonly request: JsonObject;
