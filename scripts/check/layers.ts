@@ -29,7 +29,9 @@ const houses: readonly House[] = [
     root: 'src',
     layers: [
       'main',
-      'features',
+      'features/*',
+      // Moves and standbys store images and read archives.
+      'features/backups',
       'control/cli',
       'control/setup',
       'control/manager',

@@ -3,14 +3,20 @@ import { dirname } from 'node:path';
 /** For each file the files that it refers to, as paths below the root. */
 export type References = ReadonlyMap<string, readonly string[]>;
 
-/** References to a higher layer, or outside the root. `layers`: from top to bottom. */
+/** References to a higher layer, or outside the root. `layers`: from top to bottom; the folders of `top/*` do not use each other. */
 export function upward(references: References, layers: readonly string[]): readonly string[] {
-  const depthOf = (path: string): number => layers.findIndex((layer) => path.startsWith(`${layer}/`));
+  const depthOf = (path: string): number =>
+    layers.findLastIndex((layer) => path.startsWith(`${layer.replace('/*', '')}/`));
+  const areApart = (file: string, target: string): boolean =>
+    layers[depthOf(target)]?.endsWith('/*') === true &&
+    depthOf(file) === depthOf(target) &&
+    file.split('/')[1] !== target.split('/')[1];
   return [...references].flatMap(([file, targets]) => {
     if (file.includes('/') && depthOf(file) < 0)
       return [`${file}: ${dirname(file)} is not in the list of layers`];
     return targets.flatMap((target) => {
       if (target.startsWith('..')) return [`${file} refers to ${target}, which is outside`];
+      if (areApart(file, target)) return [`${file} refers to ${target}, which stands beside it`];
       if (depthOf(target) >= depthOf(file)) return [];
       return [`${file} refers to ${target}, which is in a layer above it`];
     });

@@ -28,10 +28,14 @@ async function wanted(): Promise<string> {
     'scripts/program',
     'src/base/client',
     'src/base/core',
+    'src/features',
   ]) {
     const names = await readdir(join(root, folder), { recursive: true, withFileTypes: true });
     const files = names.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
-    for (const file of files.sort()) hash.update(file.slice(root.length)).update(await readFile(file));
+    const bundled = files.filter(
+      (file) => folder !== 'src/features' || file.slice(root.length).includes('/core/'),
+    );
+    for (const file of bundled.sort()) hash.update(file.slice(root.length)).update(await readFile(file));
   }
   return hash.digest('hex');
 }

@@ -74,7 +74,7 @@ async function initialised(mysql: MysqlInstallation, owner: EngineUser): Promise
 
 /** The same with the whole schema in the first database, because the migrations take seconds too. */
 async function migrated(mysql: MysqlInstallation, owner: EngineUser): Promise<string> {
-  const migrations = join(packageRoot(), 'src', 'control', 'catalog', 'migrations');
+  const migrations = join(packageRoot(), 'src', 'catalog', 'migrations');
   const digest = createHash('sha256');
   for (const name of (await readdir(migrations)).toSorted())
     digest.update(await readFile(join(migrations, name)));

@@ -33,10 +33,10 @@ const passingMysqlErrors: ReadonlySet<number> = new Set([1040, 1053, 1205, 1213,
 const passingSqlStates: ReadonlySet<string> = new Set(['40001', '40P01', '53300']);
 
 /**
- * ER_OPTION_PREVENTS_STATEMENT, ER_RUN_HOOK_ERROR and ER_TRANSACTION_ROLLBACK_DURING_COMMIT: the server is not the
- * primary any more, or not yet again after its restart.
+ * ER_OPTION_PREVENTS_STATEMENT, ER_READ_ONLY_MODE, ER_RUN_HOOK_ERROR and ER_TRANSACTION_ROLLBACK_DURING_COMMIT: the server is
+ * not the primary any more, or not yet again after its restart.
  */
-const demotedErrors: ReadonlySet<number | undefined> = new Set([1290, 3100, 3101]);
+const demotedErrors: ReadonlySet<number | undefined> = new Set([1290, 1836, 3100, 3101]);
 
 /** A group refuses a transaction above its limit with ER_RUN_HOOK_ERROR too. The message then quotes the server's log. */
 const isTooLarge = ({ errno, message }: EngineSqlError): boolean =>
@@ -121,11 +121,15 @@ const interruptingKinds: ReadonlySet<ErrorName> = new Set([
 
 /** Whether a copy of rows, or a follower of changes, should try to go on. */
 export function isResumable(error: unknown): boolean {
-  if (error instanceof EngineSqlError) return !isLastingFault(error);
+  if (error instanceof EngineSqlError) return !isLastingFault(error) && !deniedErrors.has(error.errno);
   // Its own kind decides: an error that ends a copy can have a transient cause.
   if (error instanceof KlusterError) return interruptingKinds.has(error.kind) || passingKinds.has(error.kind);
   return error instanceof SourceChanged || isDeadlineError(error);
 }
+
+/** Whether a server or its log has refused a copy. Causes do not count: the caller that has wrapped one handles it. */
+export const isRefusal = (error: unknown): boolean =>
+  error instanceof EngineSqlError ? !isResumable(error) : hasLastingKind(error);
 
 /** Whether the server is unreachable or read-only. This is known within seconds, unlike a missed deadline. */
 export function isAbsence(error: unknown): boolean {
@@ -148,3 +152,42 @@ function causesOf(error: unknown): readonly unknown[] {
 
 /** The source has a new partition or another primary. The copy continues after it is opened again. */
 export class SourceChanged extends Error {}
+
+/** Errors of MySQL that say nothing about the change that has failed. Some need an operator, but no other change would succeed. */
+export const serverTroubles: ReadonlySet<number | undefined> = new Set([
+  // Disks, files and memory.
+  3,
+  1004,
+  1016,
+  1021,
+  1026,
+  1030,
+  1037,
+  1038,
+  1041,
+  1114,
+  1135,
+  1197,
+  1206,
+  1598,
+  1878,
+  // Statements that were ended.
+  1317,
+  1613,
+  1614,
+  3024,
+  // A group takes no rows of a table without a primary key, and a new copy would not change this.
+  3098,
+  // Commits that a group has refused.
+  1180,
+  1181,
+  3796,
+  ...passingMysqlErrors,
+  ...demotedErrors,
+]);
+
+/** ER_CON_COUNT_ERROR, ER_SERVER_SHUTDOWN, ER_OPTION_PREVENTS_STATEMENT (read-only), ER_READ_ONLY_MODE: the statement has not begun. */
+export const passingRefusals: ReadonlySet<number | undefined> = new Set([1040, 1053, 1290, 1836]);
+
+/** Conflicts with other transactions: serialization_failure, deadlock_detected, lock_not_available. */
+export const contentions: ReadonlySet<string | undefined> = new Set(['40001', '40P01', '55P03']);

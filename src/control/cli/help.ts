@@ -10,7 +10,7 @@ const groups: Readonly<Record<string, string>> = {
   'Back up and restore': 'dump list-definitions',
   'Grow and shrink':
     'add-shards delete-shard add-nodes delete-node add-comps delete-comp resize-cluster set-poolers delete-cluster',
-  'Tables and indexes': '',
+
   'Fail over and repair':
     'manual-switch failover-drill rebuild-node rebuild-comp control-instance set-noswitch list-noswitch del-noswitch accept-lost-writes',
   'Import and standby': '',
@@ -62,7 +62,10 @@ export function arrangeHelp(program: Command, features: readonly Feature[]): voi
       const heading = headings.get(command.name()) ?? 'Other';
       sections.set(heading, [
         ...(sections.get(heading) ?? []),
-        item(command.name(), help.subcommandDescription(command)),
+        item(
+          [command.name(), ...(hidden.size === 0 ? command.aliases() : [])].join('|'),
+          help.subcommandDescription(command),
+        ),
       ]);
     }
     sections.set(

@@ -1,8 +1,7 @@
-import { retryDelayMs } from '../../base/core/retry.ts';
+import { retry } from '../../base/core/retry.ts';
 import { saveJob } from '../catalog/jobs.ts';
 import { errorText } from '../../base/core/errors/kluster-error.ts';
 import type { JsonObject } from '../../base/core/json.ts';
-import { sleep } from '../../base/core/timing.ts';
 import { isStaleEpoch, type JobEnvironment } from './environment.ts';
 import type { EventFeed } from './event-feed.ts';
 import type { JobEvent } from './job-event.ts';
@@ -137,17 +136,15 @@ export class JobRecorder {
   async #write(changes: TakenChanges['stored']): Promise<void> {
     const { database, stopping, closed, logger, loseLeadership } = this.#environment;
     const job = this.#recorded.state.id;
-    for (let attempt = 1; ; attempt += 1) {
+    const when = (error: unknown): boolean => {
+      if (isStaleEpoch(error)) loseLeadership(error);
+      return stopping.aborted || !closed.aborted;
+    };
+    const beforeWait = (error: unknown): void =>
+      logger.warn({ job, reason: errorText(error) }, 'job waits: its progress cannot be stored');
+    await retry({ ...writeRetry, signal: stopping, jitter: true, when, beforeWait }, () => {
       closed.throwIfAborted();
-      try {
-        await database.write((sql) => saveJob(sql, job, changes), closed);
-        return;
-      } catch (error) {
-        if (isStaleEpoch(error)) loseLeadership(error);
-        stopping.throwIfAborted();
-        logger.warn({ job, attempt, reason: errorText(error) }, 'job waits: its progress cannot be stored');
-      }
-      await sleep(retryDelayMs(writeRetry, attempt, Math.random), stopping);
-    }
+      return database.write((sql) => saveJob(sql, job, changes), closed);
+    });
   }
 }

@@ -28,7 +28,7 @@ export interface Leftovers<Services> {
   stopWriting?(context: StepContext<Services>, cluster: ClusterId): Promise<boolean>;
 }
 
-/** Those of all job types, one after the other. Job types can share theirs. */
+/** Those of all job types, in the order of their list. Job types can share theirs. */
 export function allLeftovers<Services>(
   missions: readonly { readonly leftovers?: Leftovers<Services> }[],
 ): Required<Leftovers<Services>> {

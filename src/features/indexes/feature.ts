@@ -6,8 +6,9 @@ import { rebuildIndexesMission } from './missions/rebuild-indexes.ts';
 import { examineIndexes } from './queries/examine-indexes.ts';
 
 export const indexesFeature: Feature = {
-  heading: 'Tables and indexes',
+  heading: 'Fail over and repair',
   missions: [checkIndexesMission, rebuildIndexesMission],
+  unlisted: [rebuildIndexesMission],
   checks: [{ isSlow: true, run: examineIndexes }],
   loops: [
     (term) => {

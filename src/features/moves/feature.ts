@@ -18,7 +18,8 @@ import { oldTablesCheck } from './queries/doctor/compare-old-tables.ts';
 import { getExpandTableList } from './queries/get-expand-table-list.ts';
 
 export const movesFeature: Feature = {
-  heading: 'Tables and indexes',
+  heading: 'Grow and shrink',
+  // The leftovers of a repartitioning come first: its marks are in the database that those of moves drop.
   missions: [
     repartitionTables,
     deleteSourceTables,

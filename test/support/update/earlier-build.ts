@@ -27,7 +27,8 @@ export async function earlierBuild(commit: string): Promise<string> {
   await symlink(join(packageRoot(), 'node_modules'), join(root, 'node_modules'));
   await runIn(root, process.execPath, 'node_modules/typescript/bin/tsc', '--noCheck', '--singleThreaded');
   await runIn(root, process.execPath, 'dist/scripts/program/main.js');
-  const setup = JSON.stringify(pathToFileURL(join(root, 'dist/src/setup/compute-extension.js')));
+  const folder = existsSync(join(root, 'src/control')) ? 'dist/src/control/setup' : 'dist/src/setup';
+  const setup = JSON.stringify(pathToFileURL(join(root, folder, 'compute-extension.js')));
   const install = `import(${setup}).then((setup) => setup.installExtension())`;
   await runIn(root, 'env', `KLUSTER_ENGINES=${join(root, 'engines')}`, process.execPath, '-e', install);
   await writeFile(stamp, '');

@@ -50,6 +50,11 @@ it('orders layers that are subfolders', () => {
   ]);
 });
 
+it('keeps the folders of a starred layer apart', () => {
+  const files = references({ 'f/a/1.ts': ['f/a/2.ts', 'f/b/1.ts', 'f/low/1.ts'] });
+  expect(upward(files, ['f/*', 'f/low'])).toEqual(['f/a/1.ts refers to f/b/1.ts, which stands beside it']);
+});
+
 it('limits the files of each folder', () => {
   expect(crowded(['a/1', 'a/2', 'a/b/1', 'a/b/2', 'a/b/3'], 2)).toEqual([
     'a/b has 3 files, the limit is 2: divide it by subject',

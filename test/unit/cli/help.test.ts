@@ -10,7 +10,8 @@ function printed(...words: string[]): string {
   return text;
 }
 
-const namesIn = (help: string) => [...help.matchAll(/^ {2}([a-z][a-z-]*) {2}/gm)].map(([, name]) => name);
+const namesIn = (help: string) =>
+  [...help.matchAll(/^ {2}([a-z][a-z-]*)(?:\|\w+)? {2}/gm)].map(([, name]) => name);
 
 it('the first screen has the everyday commands', () => {
   const screen = printed('--help').split('\n').slice(0, 24).join('\n');
@@ -25,6 +26,7 @@ it('the full help has each command once, under its task', () => {
   expect(new Set(namesIn(help))).toEqual(new Set(all));
   expect(namesIn(help)).toHaveLength(all.length);
   expect(help).not.toContain('Other:');
+  expect(help).toContain('resize-cluster|resize');
 });
 
 it.each(['change-table', 'copy-standby-shards', 'promote-rcr', 'find-backups', 'get-cluster-summary'])(
@@ -34,3 +36,12 @@ it.each(['change-table', 'copy-standby-shards', 'promote-rcr', 'find-backups', '
     expect(printed(name, '--help')).toContain(`Usage: kluster ${name}`);
   },
 );
+
+it('all ways to add shards and fill them stand together', () => {
+  const group = printed('--help')
+    .split('\n\n')
+    .find((part) => part.includes('  add-shards '));
+  expect(namesIn(group ?? '')).toEqual(
+    expect.arrayContaining(['expand-cluster', 'rebalance', 'split-shard']),
+  );
+});

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { fixedDelay, retry } from '../../../src/base/core/retry.ts';
-import { isLastingFault, isResumable } from '../../../src/base/engines/faults.ts';
+import { isLastingFault, isRefusal, isResumable } from '../../../src/base/engines/faults.ts';
 import { sqlError } from '../../../src/base/engines/sql-error.ts';
+import { patiently } from '../../../src/features/imports/agent/rows/rows-run.ts';
 
 const always = { ...fixedDelay(0), signal: new AbortController().signal, when: () => true };
 const fail = (number: number) => Promise.reject(new Error(`attempt ${String(number)}`));
@@ -35,4 +36,23 @@ it.each([
 ])('jobs and copies agree about SQLSTATE %s', (code, goesOn) => {
   const error = sqlError('server', 'copy', Object.assign(new Error('failed'), { code }));
   expect([isResumable(error), isLastingFault(error)]).toEqual([goesOn, !goesOn]);
+});
+
+it('a missing privilege ends a copy', () => {
+  const error = sqlError(
+    'server',
+    'copy',
+    Object.assign(new Error('denied'), { sqlState: '42000', errno: 1142 }),
+  );
+  expect([isResumable(error), isRefusal(error)]).toEqual([false, true]);
+});
+
+it('a wrapped error of data is no refusal, so the way back of an import copies the table again', () => {
+  const cause = sqlError('server', 'copy', Object.assign(new Error('unknown label'), { code: '22P02' }));
+  expect([isRefusal(cause), isRefusal(new Error('row not found', { cause }))]).toEqual([true, false]);
+});
+
+it('a cancelled import ends with the reason of the cancel', async () => {
+  const run = { signal: AbortSignal.abort(new Error('cancelled')), report: () => undefined };
+  await expect(patiently(run, () => fail(1))).rejects.toThrow('cancelled');
 });

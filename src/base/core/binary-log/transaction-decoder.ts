@@ -29,6 +29,8 @@ export class TransactionDecoder {
   branch: BranchStep | null = null;
   /** Other clients than compute nodes can give a branch a name of several parts. It is then spelled as in the log. */
   hasPlainName = false;
+  /** The branch as the statements of the log name it. */
+  xid = '';
   /** False for DDL, which has no BEGIN. */
   hasBegun = false;
   readonly #savepoints = new Savepoints();
@@ -62,6 +64,7 @@ export class TransactionDecoder {
     this.hasBegun = true;
     const step = branchSteps[verb];
     if (step === undefined) return true;
+    this.xid = xid;
     const digits = plainName.exec(xid)?.[1];
     this.hasPlainName = digits !== undefined;
     this.branch = { step, name: digits === undefined ? xid : Buffer.from(digits, 'hex').toString('latin1') };

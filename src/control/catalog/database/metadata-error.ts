@@ -1,4 +1,5 @@
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
+import { passingRefusals } from '../../../base/engines/faults.ts';
 import type { EngineSqlError } from '../../../base/engines/sql-error.ts';
 
 /** The metadata database refused a statement or cannot be reached. The message never contains parameters. */
@@ -31,9 +32,6 @@ export function isDuplicate(error: unknown): error is MetadataError {
 export function isLockConflict(error: unknown): error is MetadataError {
   return error instanceof MetadataError && (error.errno === 1205 || error.errno === 1213);
 }
-
-/** ER_CON_COUNT_ERROR, ER_SERVER_SHUTDOWN, ER_OPTION_PREVENTS_STATEMENT (read-only), ER_READ_ONLY_MODE. */
-const passingRefusals: ReadonlySet<number | undefined> = new Set([1040, 1053, 1290, 1836]);
 
 /** No server accepts the statement now, but another one may become the primary soon. */
 export function isAway(error: unknown): error is MetadataError {

@@ -13,8 +13,6 @@ export interface Migration {
   readonly statements: readonly string[];
 }
 
-export const defaultMigrationsDirectory = (): string => join(packageRoot(), 'src/control/catalog/migrations');
-
 const fileName = /^(\d{4})_[a-z0-9_]+\.sql$/;
 
 /** Statements are separated by a line `-- next`, so that no SQL parser is needed. */
@@ -56,3 +54,6 @@ async function readMigration(directory: string, name: string): Promise<Migration
     statements: statementsOf(text),
   };
 }
+
+/** It must not move: during an update, a manager of an earlier version reads it from the new package at each election. */
+export const defaultMigrationsDirectory = (): string => join(packageRoot(), 'src/catalog/migrations');

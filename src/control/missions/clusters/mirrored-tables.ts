@@ -1,6 +1,7 @@
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import type { ClusterId, ShardId } from '../../../base/core/ids.ts';
 import { doubledDelayMs, sleep, until } from '../../../base/core/timing.ts';
+import { contentions } from '../../../base/engines/faults.ts';
 import {
   countTransactions,
   define,
@@ -38,8 +39,6 @@ import { readShard } from '../nodes/shard-now.ts';
 const mostRows = 1000;
 const pauses = { firstDelayMs: 50, maximumDelayMs: 1000 };
 const lastTransactionsMs = 60_000;
-/** Conflicts with other transactions: serialization_failure, deadlock_detected, lock_not_available. */
-const contentions: ReadonlySet<string | undefined> = new Set(['40001', '40P01', '55P03']);
 
 /**
  * The mirrored tables, as known by the first compute node that answers.

@@ -23,7 +23,7 @@ async function endImportGates(context: Context, cluster: ClusterId): Promise<voi
   } catch (error) {
     signal.throwIfAborted();
     await context.note(
-      `a database that was being imported may refuse changes (${errorText(error)}). ${opening}`,
+      `if a database was being imported, it may refuse changes (${errorText(error)}). ${opening}`,
     );
   }
 }

@@ -1,7 +1,7 @@
 import { defineOperation, type OperationContext } from '../../../../agent/operations/operation.ts';
 import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { doubledDelayMs, sleep } from '../../../../base/core/timing.ts';
-import { isLastingFault, isResumable } from '../../../../base/engines/faults.ts';
+import { isRefusal, isResumable } from '../../../../base/engines/faults.ts';
 import { startPeriodic } from '../../../../base/system/periodic.ts';
 import { ImportRequest } from '../../core/import-request.ts';
 import type { WayBackFacts } from '../../core/way-back.ts';
@@ -51,7 +51,7 @@ async function persevere(context: OperationContext, request: ImportRequest): Pro
       const following = { ...events, writer: request, source, comp, logAccount, signal, stale: now.stale };
       const error = await followBack(following).catch((thrown: unknown) => thrown);
       signal.throwIfAborted();
-      if (isLastingFault(error)) now.refusals += 1;
+      if (isRefusal(error)) now.refusals += 1;
       else if (!(error instanceof RowNotFound) && !isResumable(error)) throw error;
       if (now.refusals === mostRefusals)
         throw new KlusterError('import_way_back_stopped', errorText(error), { cause: error });

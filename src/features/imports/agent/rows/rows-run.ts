@@ -46,7 +46,10 @@ export async function patiently<T>(
   work: () => Promise<T>,
 ): Promise<T> {
   const beforeWait = (error: unknown): void => report({ error: errorText(error), lagMs: null });
-  return retry({ ...fixedDelay(againMs), signal, when: isResumable, beforeWait }, () => work());
+  return retry(
+    { ...fixedDelay(againMs), signal, when: (error) => signal.aborted || isResumable(error), beforeWait },
+    () => work(),
+  );
 }
 
 const settingsFor = ({ name, turn, plan: { searchPath } }: RowsRun): Readonly<Record<string, string>> => ({

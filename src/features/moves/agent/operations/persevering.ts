@@ -36,7 +36,7 @@ export async function persevering<T>(
       ...fixedDelay(againMs),
       signal,
       deadline: () => patientUntil,
-      when: isResumable,
+      when: (error) => signal.aborted || isResumable(error),
       beforeWait: (error) =>
         report({ doing: 'waiting', done: notes?.rows ?? 0, total: 0, facts: { error: errorText(error) } }),
     },

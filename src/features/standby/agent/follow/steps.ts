@@ -2,6 +2,7 @@ import { isUndone } from '../../../../base/core/binary-log/savepoints.ts';
 import { Compile } from 'typebox/compile';
 import Value from 'typebox/value';
 import { errorText } from '../../../../base/core/errors/kluster-error.ts';
+import { serverTroubles } from '../../../../base/engines/faults.ts';
 import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
 import type { SqlSession } from '../../../../base/engines/sql.ts';
 import type { Backlog, Taken } from '../../core/follow/backlog.ts';
@@ -42,17 +43,6 @@ export class Misfit extends Error {
   }
 }
 
-/** Errors that say nothing about the change itself. */
-const passing: ReadonlySet<number | undefined> = new Set([
-  // Disks, files and memory.
-  3, 1004, 1016, 1021, 1026, 1030, 1037, 1038, 1041, 1114, 1135, 1197, 1206, 1598, 1878,
-  // Locks, and statements that were ended.
-  1053, 1205, 1213, 1317, 1613, 1614, 3024,
-  // A group takes no rows of a table without a primary key, and a new copy would not change this.
-  3098,
-  // The server is no primary any more.
-  1180, 1181, 1290, 1836, 3100, 3101, 3796,
-]);
 /** In ms. An idle cluster's position in the metadata log is stored this often, because old logs are deleted. */
 const storeMs = 60_000;
 const transactionForm = Compile(MetadataTransaction);
@@ -214,7 +204,7 @@ function changeOf(log: ShardLog, { committed, gtids }: Taken, shared: SharedStat
 
 const fitting = ({ followed }: ShardLog, work: Promise<void>): Promise<void> =>
   work.catch((error: unknown) => {
-    throw error instanceof EngineSqlError && !error.connectionLost && !passing.has(error.errno)
+    throw error instanceof EngineSqlError && !error.connectionLost && !serverTroubles.has(error.errno)
       ? new Misfit(followed.source, error)
       : error;
   });

@@ -1,7 +1,7 @@
-import { loggedStatement } from '../../../../base/core/binary-log/branch-steps.ts';
 import type { GtidEvent } from '../../../../base/core/binary-log/gtid-events.ts';
 import { GtidRuns } from '../../../../base/core/binary-log/gtid-runs.ts';
-import { bodyOf, logEvents } from '../../../../base/core/binary-log/log-events.ts';
+import { bodyOf } from '../../../../base/core/binary-log/log-events.ts';
+import { TransactionDecoder } from '../../../../base/core/binary-log/transaction-decoder.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { GtidSet } from '../../../../base/core/gtid-set.ts';
 import { colonAddress } from '../../../../base/core/model.ts';
@@ -16,7 +16,6 @@ import { LogStream, type LogServer } from '../../../../base/changes/log-stream.t
 /** In ms. The manager ends the branches of compute nodes within seconds, but clients of a proxy end their own. */
 const patienceMs = 3_600_000;
 const pollMs = 200;
-const decision = /^XA (COMMIT|ROLLBACK) (.+)$/;
 /** XA_RBROLLBACK: the answer for a recovered branch that has changed nothing. It has ended. */
 const rolledBack = 1402;
 
@@ -101,11 +100,12 @@ async function readDecisions(
         const begun = gtidOf(event);
         if (begun !== null) [open, bytesLeft] = [begun, begun.length];
         if (open === null) continue;
-        const text = event.type === logEvents.statement ? loggedStatement(bodyOf(event)).text : '';
-        const [, verb, xid = ''] = decision.exec(text) ?? [];
+        const decoder = new TransactionDecoder();
+        decoder.read(event.type, bodyOf(event), 0);
+        const { branch, xid } = decoder;
         // A client may use the name again.
-        if (branches.includes(xid) && !decisions.has(xid))
-          decisions.set(xid, { isCommit: verb === 'COMMIT', gtid: open });
+        if (branch !== null && branch.step !== 'prepare' && branches.includes(xid) && !decisions.has(xid))
+          decisions.set(xid, { isCommit: branch.step === 'commit', gtid: open });
         bytesLeft -= event.length;
         if (bytesLeft > 0) continue;
         read.add(open);

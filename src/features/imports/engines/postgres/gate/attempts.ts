@@ -1,12 +1,13 @@
 import { KlusterError } from '../../../../../base/core/errors/kluster-error.ts';
 import { retry } from '../../../../../base/core/retry.ts';
+import { contentions } from '../../../../../base/engines/faults.ts';
 import { EngineSqlError } from '../../../../../base/engines/sql-error.ts';
 
 /** An attempt has given up before it changed who may write. The message says what it has waited for. */
 export class GaveUp extends Error {}
 
-/** A lock timeout, a statement timeout, a deadlock, a conflict. */
-const conflicts: ReadonlySet<unknown> = new Set(['55P03', '57014', '40P01', '40001']);
+/** The attempts also limit their waits with a statement timeout. */
+const conflicts: ReadonlySet<unknown> = new Set([...contentions, '57014']);
 
 export const isConflict = (error: unknown): error is EngineSqlError =>
   error instanceof EngineSqlError && conflicts.has(error.sqlState);

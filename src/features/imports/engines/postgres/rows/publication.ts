@@ -3,6 +3,7 @@ import Value from 'typebox/value';
 import { KlusterError } from '../../../../../base/core/errors/kluster-error.ts';
 import { sleep, until } from '../../../../../base/core/timing.ts';
 import { chunks } from '../../../../../base/core/worker-pool.ts';
+import { contentions } from '../../../../../base/engines/faults.ts';
 import { quoteIdentifier, quoteText } from '../../../../../base/engines/postgres/quote.ts';
 import { textArray } from '../../../../../base/engines/postgres/text-array.ts';
 import { EngineSqlError } from '../../../../../base/engines/sql-error.ts';
@@ -75,7 +76,7 @@ async function tryChange(
       SET LOCAL lock_timeout = ${String(waitMs)}; ${statements}; COMMIT`);
     return true;
   } catch (error) {
-    if (!(error instanceof EngineSqlError) || !/^(?:55P03|40P01)$/u.test(error.sqlState ?? ''))
+    if (!(error instanceof EngineSqlError) || !contentions.has(error.sqlState))
       throw sourceFault(error, table);
     await session.query('ROLLBACK');
     return false;
