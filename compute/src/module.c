@@ -7,6 +7,8 @@
 #include "miscadmin.h"
 #include "utils/guc.h"
 
+#include "activity/statements/reporter.h"
+#include "activity/statements/tracking.h"
 #include "base/ddl_settings.h"
 #include "base/responder_call.h"
 #include "base/settings.h"
@@ -55,8 +57,6 @@
 #include "topology/freshness.h"
 #include "topology/topology.h"
 #include "types/enum_label.h"
-#include "workload/reporter.h"
-#include "workload/tracking.h"
 
 PG_MODULE_MAGIC;
 

@@ -65,8 +65,7 @@ const houses: readonly House[] = [
   {
     root: 'compute/src',
     layers: [
-      'workload',
-      'sessions',
+      'activity',
       'large_objects',
       'definitions',
       'write',
@@ -81,7 +80,7 @@ const houses: readonly House[] = [
       'base',
     ],
     c: {
-      orderedFolders: ['remote', 'base'],
+      orderedFolders: ['cluster', 'remote', 'base'],
       reserved: [
         { pattern: /\bFlushErrorState\b/, files: ['base/caught.h'], advice: 'use kluster_dismiss_error()' },
         { pattern: /\bAssert\(/, files: [], advice: 'it never runs; use KLUSTER_ASSERT of base/assertion.h' },

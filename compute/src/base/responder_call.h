@@ -1,5 +1,5 @@
 /*
- * responder_call.h: starts or wakes the responder (sessions/responder.c), which runs only while somebody needs it.
+ * responder_call.h: starts or wakes the responder (activity/sessions/responder.c), which runs only while somebody needs it.
  */
 #ifndef KLUSTER_RESPONDER_CALL_H
 #define KLUSTER_RESPONDER_CALL_H

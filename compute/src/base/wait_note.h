@@ -1,5 +1,5 @@
 /*
- * wait_note.h: what a process tells about waits that neither PostgreSQL's lock manager nor a shard can show (sessions/picture.h).
+ * wait_note.h: what a process tells about waits that neither PostgreSQL's lock manager nor a shard can show (activity/sessions/picture.h).
  */
 #ifndef KLUSTER_WAIT_NOTE_H
 #define KLUSTER_WAIT_NOTE_H

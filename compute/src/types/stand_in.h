@@ -5,7 +5,7 @@
  * value's SHA-256. A value that looks like a stand-in gets one too. So values are equal exactly if what is stored for them is equal.
  * They are also in the same order, unless both have the same beginning and are longer than it.
  *
- * Stand-ins are stored, so their format never changes. src/moves/core/binary-log/stand-in.ts knows it too.
+ * Stand-ins are stored, so their format never changes. src/base/changes/rows/stand-in.ts knows it too.
  */
 #ifndef KLUSTER_STAND_IN_H
 #define KLUSTER_STAND_IN_H

@@ -11,20 +11,7 @@
 
 #include "postgres.h"
 
-#include "storage/lock.h"
-
-typedef struct KlusterAdvisoryLock
-{
-	LOCKTAG tag;
-	LOCKMODE mode; /* ShareLock or ExclusiveLock */
-} KlusterAdvisoryLock;
-
-/* The last field of the tag, as in PostgreSQL: the key is a bigint, or two integers. Higher values are for the extension. */
-#define KLUSTER_ONE_KEY 1
-#define KLUSTER_TWO_KEYS 2
-
-/* The locks for creating the tables with the rows of materialized views, and with large objects. */
-#define KLUSTER_VIEW_ROWS_KEY 3
+#include "cluster/advisory/advisory_lock.h"
 
 /* Returns false if another session has the lock and `waits` is false. */
 extern bool kluster_advisory_lock(const KlusterAdvisoryLock *lock, bool is_of_session, bool waits);

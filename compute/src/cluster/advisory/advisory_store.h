@@ -12,7 +12,7 @@
 #include "datatype/timestamp.h"
 #include "nodes/pg_list.h"
 
-#include "cluster/advisory/advisory.h"
+#include "cluster/advisory/advisory_lock.h"
 
 /* The columns that name a lock. */
 #define KLUSTER_LOCK_KEY "db_name, class_id, object_id, key_form"

@@ -22,7 +22,7 @@ typedef struct KlusterSessionWaits
 	bool is_complete;	   /* no wait was left out because it was not seen recently enough */
 } KlusterSessionWaits;
 
-/* The questions of compute nodes about sessions (sessions/peers.h), and those whose askers still wait. */
+/* The questions of compute nodes about sessions (activity/sessions/peers.h), and those whose askers still wait. */
 #define KLUSTER_QUESTIONS "kluster_questions"
 #define KLUSTER_IS_OPEN_QUESTION "NOT is_taken AND asked_at > NOW(3) - INTERVAL 2 SECOND"
 

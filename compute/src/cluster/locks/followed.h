@@ -1,7 +1,7 @@
 /*
  * followed.h: the locks and the entries that a standby cluster gets from its primary cluster.
  *
- * The follower (src/standby/engines/mysql/definitions/) writes the rows of the primary's lockers as those of a compute node that does
+ * The follower (src/features/standby/engines/mysql/definitions/) writes the rows of the primary's lockers as those of a compute node that does
  * not exist. So holders keep readers from a table while its form on the shard differs from its definition.
  *
  * - Such a row can arrive together with the entries of its transaction. Then the applier takes the locks, and the holder does not.

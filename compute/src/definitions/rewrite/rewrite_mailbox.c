@@ -17,7 +17,7 @@
 #include "definitions/rewrite/rewrite_attempt.h"
 #include "definitions/rewrite/rewrite_mailbox.h"
 
-/* Twice the keys that src/moves/agent/rewrite/ sends at once. */
+/* Twice the keys that src/features/moves/agent/rewrite/ sends at once. */
 #define MESSAGE_BYTES (512 * 1024)
 #define POLL_MILLISECONDS 200
 

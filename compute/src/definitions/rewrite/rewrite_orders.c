@@ -119,7 +119,7 @@ count_parts(Task *task)
 	task->answer = list_make1(psprintf("%d", list_length(task->orders->parts)));
 }
 
-/* See ColumnKind in src/moves/core/binary-log/column-text.ts. */
+/* See ColumnKind in src/base/changes/rows/column-text.ts. */
 static char *
 kind_of(const KlusterField *field)
 {

@@ -1,5 +1,5 @@
 /*
- * rewrite_orders.h: what a statement does for the job that runs the pipeline of its rewrite (src/moves/agent/rewrite/).
+ * rewrite_orders.h: what a statement does for the job that runs the pipeline of its rewrite (src/features/moves/agent/rewrite/).
  *
  * Every order makes rows of a copy equal to what the table has now, or only reads. So any order can be repeated, and a late one of
  * a former agent does no harm. `part` is the position of a table, and `key` consists of the literals of rewrite_key.h.

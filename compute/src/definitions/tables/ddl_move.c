@@ -36,7 +36,7 @@
 
 /*
  * Time for a manager to accept a request; another one may have to become the leader first. Managers ignore older requests
- * (src/moves/catalog/move-requests.ts).
+ * (src/features/moves/catalog/move-requests.ts).
  */
 #define ACCEPT_MILLISECONDS 60000
 
