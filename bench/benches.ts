@@ -3,7 +3,7 @@ import type { Result } from './page/result.ts';
 
 type Bench = (options: BenchOptions) => Promise<Result>;
 
-/** By the name of the command. Each has a section in docs/benchmarks.md. */
+/** By the name of the command. Each has a section in docs/reference/benchmarks.md. */
 export const benches: Readonly<Record<string, Bench>> = {
   archive: async (options) => (await import('./archive.ts')).benchArchive(options),
   backup: async (options) => (await import('./backup.ts')).benchBackup(options),

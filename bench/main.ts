@@ -26,7 +26,7 @@ interface Order {
   readonly options: BenchOptions;
   /** The options as they were given, without `--write`. */
   readonly flags: readonly string[];
-  /** Puts the results into docs/benchmarks.md. */
+  /** Puts the results into docs/reference/benchmarks.md. */
   readonly write: boolean;
 }
 
@@ -162,7 +162,7 @@ if (order === undefined) {
   for (const name of order.names) {
     const refusal = await run(name, order);
     if (refusal === undefined) continue;
-    console.error(`${name}: docs/benchmarks.md is not changed, because ${refusal}.`);
+    console.error(`${name}: docs/reference/benchmarks.md is not changed, because ${refusal}.`);
     process.exitCode = 1;
   }
 }

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. docs/monitoring.md tells what to do about each.
+# Alert rules for Prometheus. docs/tasks/monitoring.md tells what to do about each.
 groups:
   - name: kluster
     rules:

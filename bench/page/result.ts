@@ -3,7 +3,7 @@ import type { Figures } from '../support/targets.ts';
 
 type Row = readonly string[];
 
-/** What docs/benchmarks.md shows of a run. */
+/** What docs/reference/benchmarks.md shows of a run. */
 export interface Result {
   /** The first row is the head. */
   readonly table: readonly Row[];

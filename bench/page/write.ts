@@ -38,7 +38,7 @@ export const loadRefusal = (foreignCores: number): string | undefined =>
     : undefined;
 
 /**
- * Puts the result of a run into docs/benchmarks.md, and its headline into README.md.
+ * Puts the result of a run into docs/reference/benchmarks.md, and its headline into README.md.
  * @param root the directory of the clone
  * @returns why nothing was written, if the run is not good enough
  */
@@ -49,7 +49,7 @@ export async function writeResult(root: string, result: Result, run: Run): Promi
     ? 'a figure was not measured. The messages above say why'
     : loadRefusal(run.foreignCores);
   if (refusal !== undefined) return refusal;
-  const [pagePath, readmePath] = [join(root, 'docs/benchmarks.md'), join(root, 'README.md')];
+  const [pagePath, readmePath] = [join(root, 'docs/reference/benchmarks.md'), join(root, 'README.md')];
   const page = await readFile(pagePath, 'utf8');
   const texts = new Map([[pagePath, withSection(page, name, section)]]);
   if (result.headline !== undefined) {

@@ -22,7 +22,7 @@ List clusters, and the problems of their shards:
         for shard in cluster["shards"]:
             print(cluster["nick_name"], shard["shard_name"], shard["state"], shard["reason"])
 
-docs/api.md of Kluster lists all job types with their parameters. The URL http://MANAGER:35001/api/openapi.json
+docs/reference/api.md of Kluster lists all job types with their parameters. The URL http://MANAGER:35001/api/openapi.json
 describes the replies.
 """
 
@@ -55,7 +55,7 @@ class KlusterError(Exception):
 
     def __init__(self, problem: Mapping[str, Any], text: str) -> None:
         super().__init__(text)
-        #: Name in docs/errors.md, such as `cluster_not_found`.
+        #: Name in docs/reference/errors.md, such as `cluster_not_found`.
         self.kind: str = problem["kind"]
         #: The number of the error in the API, such as 70016.
         self.code: int = problem.get("code", 70001)

@@ -14,11 +14,11 @@ export interface GeneratedPage {
 
 /** Pages with a generated part. Everything else in them is written by hand. */
 export const pages: readonly GeneratedPage[] = [
-  { path: 'docs/api.md', content: jobTypeTables },
-  { path: 'docs/errors.md', content: errorTable },
+  { path: 'docs/reference/api.md', content: jobTypeTables },
+  { path: 'docs/reference/errors.md', content: errorTable },
   { path: 'docs/internals/shards.md', content: shardStateTable },
-  { path: 'docs/monitoring.md', content: figureTable },
-  { path: 'docs/sql.md', content: compatibilityText },
+  { path: 'docs/tasks/monitoring.md', content: figureTable },
+  { path: 'docs/sql/queries.md', content: compatibilityText },
 ];
 
 const begin = '<!-- made by `npm run docs`; changes are lost -->';

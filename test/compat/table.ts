@@ -22,9 +22,9 @@ const meanings: Readonly<Record<Verdict, string>> = {
 const isolationMeanings: Readonly<Record<IsolationVerdict, string>> = {
   equal: 'the same rows and errors in every step',
   conflict: 'only one of the servers ends a transaction because of a conflict, or with another error',
-  waits: 'a step [waits for a lock](sql-transactions.md#row-locks) that PostgreSQL does not take',
+  waits: 'a step [waits for a lock](transactions.md#row-locks) that PostgreSQL does not take',
   refused: 'a statement is not supported',
-  rows: 'a step finds [rows that were committed after it began](sql-transactions.md#isolation)',
+  rows: 'a step finds [rows that were committed after it began](transactions.md#isolation)',
 };
 
 /** How many tests have each verdict, as a table for the documents. */
@@ -52,7 +52,7 @@ function verdictTable<Name extends string>(
   ].join('\n');
 }
 
-/** The part of docs/sql.md that is made from the results of `npm run compat`. */
+/** The part of docs/sql/queries.md that is made from the results of `npm run compat`. */
 export const compatibilityText = (): string =>
   [
     verdictTable(regressionRecords, meanings),

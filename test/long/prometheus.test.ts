@@ -26,7 +26,7 @@ const program = async (name: string): Promise<string> =>
 
 /** The configuration in the documents, with the addresses of this test, and without its patience. */
 async function documentedConfiguration(): Promise<string> {
-  const page = await readFile(join(packageRoot(), 'docs/monitoring.md'), 'utf8');
+  const page = await readFile(join(packageRoot(), 'docs/tasks/monitoring.md'), 'utf8');
   const [, text = ''] = /```yaml\n(# prometheus\.yml\n[^`]*)```/.exec(page) ?? [];
   return text
     .replace('http://127.0.0.1:35001', installation.url)

@@ -21,7 +21,7 @@ const remote = { lines: 0.2, payments: 0.6 };
 const terminalsOfNode = 4;
 const rounds = 2;
 const patient = { timeout: 120_000, interval: 200 };
-/** What docs/sql-transactions.md names for a failover, and for the locks that it leaves for a while. */
+/** What docs/sql/transactions.md names for a failover, and for the locks that it leaves for a while. */
 const expectedErrors = new Set(['08001', '08006', '08007', '25006', '40001', '40P01', '55P03']);
 const resultUnknown = '08007';
 

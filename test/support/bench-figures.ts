@@ -17,7 +17,7 @@ export const runBench = (...args: readonly string[]): Promise<{ stdout: string; 
 /** The results of a benchmark, from the JSON in its last line. */
 export async function benchFigures(name: string): Promise<unknown> {
   const { stdout, stderr } = await runBench(name, '--quick', '--rounds', '1');
-  // Its table for docs/benchmarks.md.
+  // Its table for docs/reference/benchmarks.md.
   expect(stderr).toContain(`npm run bench -- ${name}`);
   expect(stderr).not.toContain(notMeasured);
   return JSON.parse(stdout.trim().split('\n').at(-1) ?? '');

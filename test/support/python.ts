@@ -13,9 +13,9 @@ export async function runPython(script: string, environment: NodeJS.ProcessEnv):
   return (await run('python3', ['-c', script], { env, timeout: 60_000 })).stdout;
 }
 
-/** Runs the examples in docs/api.md as one script. `hostaddr`: used instead of their machine. */
+/** Runs the examples in docs/reference/api.md as one script. `hostaddr`: used instead of their machine. */
 export async function runPythonExamples(url: string, hostaddr: string): Promise<string> {
-  const page = await readFile(join(packageRoot(), 'docs/api.md'), 'utf8');
+  const page = await readFile(join(packageRoot(), 'docs/reference/api.md'), 'utf8');
   const examples = Array.from(page.matchAll(/^```python\n(.*?)^```$/gms), ([, example = '']) => example);
   return runPython(examples.join('\n').replaceAll('10.0.0.1', hostaddr), { KLUSTER_URL: url });
 }

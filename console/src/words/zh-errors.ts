@@ -9,7 +9,7 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
   bad_request: ['无法理解该请求。', '发送包含 job_type 和 paras 的 JSON 对象。'],
   body_too_large: ['请求体超过服务器接受的大小。', '发送更小的请求；上限为 1 MiB。'],
   unknown_job_type: ['任务类型不存在。', '此服务器的任务类型见 /api/openapi.json。'],
-  not_built: ['此任务类型有文档，但当前版本尚未实现。', '当前版本的任务类型见 docs/api.md。'],
+  not_built: ['此任务类型有文档，但当前版本尚未实现。', '当前版本的任务类型见 docs/reference/api.md。'],
   no_such_resource: ['服务器在此路径下没有内容。', '已有的路径见 /api/openapi.json。'],
   unauthorized: ['请求没有携带有效的凭据。', '用配置中的令牌登录，或使用 kluster console 输出的链接。'],
   too_many_attempts: [
@@ -232,12 +232,12 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
   postgres_exporter: ['没有提供计算节点的指标。', '查看消息中的原因；端口可能被其他程序占用。'],
   prometheus_targets: [
     '无法写入 Prometheus 的目标列表。',
-    '检查消息中的目录，或让 Prometheus 从管理器读取列表（docs/monitoring.md）。',
+    '检查消息中的目录，或让 Prometheus 从管理器读取列表（docs/tasks/monitoring.md）。',
   ],
   statement_failed: ['数据库拒绝了该 SQL 语句。', '请修改语句；消息以 SQLSTATE 开头。'],
   extension_outdated: [
     '计算节点的扩展版本太旧，无法处理该请求。',
-    '请更新这些机器上的 Kluster，并重启计算节点（docs/updates.md）。',
+    '请更新这些机器上的 Kluster，并重启计算节点（docs/tasks/updates.md）。',
   ],
   statement_not_found: [
     '该时间段内没有运行过具有此 ID 的语句。',

@@ -2,7 +2,7 @@ import type { Failure } from './suite.ts';
 
 /** A difference from PostgreSQL that makes tests of others fail. */
 export interface Difference {
-  /** Markdown for docs/sql.md. */
+  /** Markdown for docs/sql/queries.md. */
   readonly text: string;
   /** Matches the name of a test, or its error. */
   readonly sign: RegExp;

@@ -369,7 +369,7 @@ describe('2. clusters', () => {
     expect(row).toEqual({ nick_name: '对账' });
   });
 
-  it('docs/api.md: the examples for Python', async () => {
+  it('docs/reference/api.md: the examples for Python', async () => {
     // The first URL has no manager.
     const printed = await runPythonExamples(`http://${second}:9,${installation.url}`, first);
     expect(printed).toMatch(/^done\n70072 paras\.shards is "many".*\n.*\n对账 shard_1 healthy\n$/);

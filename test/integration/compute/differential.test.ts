@@ -54,7 +54,7 @@ test('generated changes leave the same rows', { timeout: 300_000 }, async () => 
 /** Of several rows that fail, the servers may find different ones first. */
 const errorOfRow = /^(?:23|P0001|21000|27000)/u;
 
-/** Differences that docs/sql.md describes. The statement changes nothing then. */
+/** Differences that docs/sql/queries.md describes. The statement changes nothing then. */
 const isRefusal = ({ error, message = '' }: Outcome): boolean =>
   error === '0A000' && /cannot read table .* again/u.test(message);
 

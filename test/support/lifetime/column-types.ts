@@ -1,7 +1,7 @@
 import { quoteIdentifier } from '../../../src/base/engines/postgres/quote.ts';
 import { oddSchema } from './names.ts';
 
-/** A column type that compute nodes accept (docs/sql.md, "Types"). */
+/** A column type that compute nodes accept (docs/sql/queries.md, "Types"). */
 export interface ColumnType {
   readonly sql: string;
   /** The text of a value. For types with `key`, different numbers give different values. */

@@ -10,7 +10,7 @@ import { scratchDirectory } from '../../support/scratch.ts';
 const section = (title: string, name: string, text: string): string =>
   `## ${title}\n\nBy hand.\n\n<!-- bench ${name} -->\n\n${text}\n\n<!-- end -->\n`;
 const page = `${section('A move, again', 'move', 'old move')}\n${section('Other', 'move-back', 'old other')}`;
-const readme = '| what | measured |\n| - | - |\n| [Move](docs/benchmarks.md#a-move-again) | old |\n';
+const readme = '| what | measured |\n| - | - |\n| [Move](docs/reference/benchmarks.md#a-move-again) | old |\n';
 
 const result: Result = {
   table: [
@@ -30,8 +30,8 @@ const run: Run = {
 
 async function afterWriting(written: Result, by: Run) {
   const root = await scratchDirectory();
-  const [pagePath, readmePath] = [join(root, 'docs/benchmarks.md'), join(root, 'README.md')];
-  await mkdir(join(root, 'docs'));
+  const [pagePath, readmePath] = [join(root, 'docs/reference/benchmarks.md'), join(root, 'README.md')];
+  await mkdir(join(root, 'docs/reference'), { recursive: true });
   await writeFile(pagePath, page);
   await writeFile(readmePath, readme);
   const refusal = await writeResult(root, written, by);
@@ -52,7 +52,7 @@ describe('npm run bench -- --write', () => {
     ];
     expect(after.refusal).toBeUndefined();
     expect(after.page).toBe(page.replace('old move', table.join('\n')));
-    expect(after.readme).toContain('| [Move](docs/benchmarks.md#a-move-again) | 1,235 ms for $& rows |\n');
+    expect(after.readme).toContain('| [Move](docs/reference/benchmarks.md#a-move-again) | 1,235 ms for $& rows |\n');
   });
 
   it('refuses a run beside other programs', async () => {
@@ -73,17 +73,17 @@ describe('npm run bench -- --write', () => {
 });
 
 describe('the documents', async () => {
-  const measured = await readFile('docs/benchmarks.md', 'utf8');
+  const measured = await readFile('docs/reference/benchmarks.md', 'utf8');
   const front = await readFile('README.md', 'utf8');
   const places = Object.keys(benches).map((name) => ({ name, ...placeOf(measured, name) }));
   const numbersIn = (text: string): readonly string[] => text.match(/\d+(?:[.,]\d+)*/g) ?? [];
 
-  it.each(places)('docs/benchmarks.md names the command of $name', ({ name, from, to }) => {
+  it.each(places)('docs/reference/benchmarks.md names the command of $name', ({ name, from, to }) => {
     expect(measured.slice(from, to)).toMatch(new RegExp(`\`npm run bench -- ${name}[ \`]`));
   });
 
-  it('the README has only figures of docs/benchmarks.md', () => {
-    const rows = [...front.matchAll(/\(docs\/benchmarks\.md#([\w-]+)\) *\|(.+)/g)];
+  it('the README has only figures of docs/reference/benchmarks.md', () => {
+    const rows = [...front.matchAll(/\(docs\/reference\/benchmarks\.md#([\w-]+)\) *\|(.+)/g)];
     const unknown = rows.flatMap(([, anchor, headline = '']) => {
       const place = places.find((one) => one.anchor === anchor);
       const known = place === undefined ? [] : numbersIn(measured.slice(place.from, place.to));

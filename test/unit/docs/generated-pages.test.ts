@@ -17,9 +17,9 @@ describe('generated pages', () => {
   );
 
   it('every job type and every error has its place', async () => {
-    const api = await page('docs/api.md');
+    const api = await page('docs/reference/api.md');
     for (const { jobType } of [...missions, ...immediateJobs]) expect(api).toContain(`### ${jobType}\n`);
-    const errors = await page('docs/errors.md');
+    const errors = await page('docs/reference/errors.md');
     for (const kind of Object.keys(errorCatalogue)) expect(errors).toContain(`\`${kind}\``);
   });
 });

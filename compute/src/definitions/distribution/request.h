@@ -1,5 +1,5 @@
 /*
- * request.h: what a statement says about the distribution of its table (docs/sql-distribution.md).
+ * request.h: what a statement says about the distribution of its table (docs/sql/distribution.md).
  *
  * The parameters are not stored. The result is an ordinary partitioned or mirrored table.
  */

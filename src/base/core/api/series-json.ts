@@ -21,7 +21,7 @@ export interface LiveFiguresJson {
 export interface NodeSeriesJson {
   /** `ip:port` of a node, or the address of a machine. */
   readonly node: string;
-  /** One value per point, by name; null if there is none. docs/monitoring.md lists the names. */
+  /** One value per point, by name; null if there is none. docs/tasks/monitoring.md lists the names. */
   readonly figures: Readonly<Record<string, readonly (number | null)[]>>;
   readonly gaps: readonly SeriesGapJson[];
 }

@@ -23,7 +23,7 @@ export const errorCatalogue = {
     code: 70001,
     status: 400,
     meaning: 'The request is not valid.',
-    hint: 'Send a JSON object with job_type and paras; docs/api.md has examples.',
+    hint: 'Send a JSON object with job_type and paras; docs/reference/api.md has examples.',
   },
   body_too_large: {
     code: 70001,
@@ -35,13 +35,13 @@ export const errorCatalogue = {
     code: 70001,
     status: 404,
     meaning: 'The job type does not exist.',
-    hint: 'See docs/api.md or /api/openapi.json for the job types.',
+    hint: 'See docs/reference/api.md or /api/openapi.json for the job types.',
   },
   not_built: {
     code: 70001,
     status: 501,
     meaning: 'This version does not support the job type yet.',
-    hint: 'See docs/api.md for the supported job types.',
+    hint: 'See docs/reference/api.md for the supported job types.',
   },
   no_such_resource: {
     code: 70001,

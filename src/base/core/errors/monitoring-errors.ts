@@ -10,7 +10,7 @@ export const monitoringErrors = {
     code: 70402,
     status: 500,
     meaning: 'The list of targets for Prometheus cannot be written.',
-    hint: 'Check the directory in the message, or let Prometheus read the list from the manager (docs/monitoring.md).',
+    hint: 'Check the directory in the message, or let Prometheus read the list from the manager (docs/tasks/monitoring.md).',
   },
   postgres_exporter: {
     code: 70404,

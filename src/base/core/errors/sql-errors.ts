@@ -16,7 +16,7 @@ export const sqlErrors = {
     code: 70002,
     status: 409,
     meaning: 'The compute nodes run an extension that is too old for the request.',
-    hint: 'Update Kluster on their machines, and restart the compute nodes (docs/updates.md).',
+    hint: 'Update Kluster on their machines, and restart the compute nodes (docs/tasks/updates.md).',
   },
   statement_not_found: {
     code: 70002,

@@ -2,7 +2,7 @@ import Type, { type Static, type TSchema } from 'typebox';
 import { colonAddress, type Cluster } from '../model.ts';
 import { sideRoles, type Side } from './side.ts';
 
-/** docs/standby.md explains them. */
+/** docs/tasks/standby.md explains them. */
 export const pairConditions = [
   'creating',
   'following',

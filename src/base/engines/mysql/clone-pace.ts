@@ -4,7 +4,7 @@ import { executedGtids } from './replication/gtid.ts';
 
 const mebibyte = 1024 * 1024;
 /**
- * In MiB per second. Applications lose few of their writes with it (docs/benchmarks.md, "Backups"). A clone may
+ * In MiB per second. Applications lose few of their writes with it (docs/reference/benchmarks.md, "Backups"). A clone may
  * reach twice its limit (MySQL 9.7).
  */
 const gentleLimit = 24;

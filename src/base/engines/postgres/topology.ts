@@ -8,7 +8,7 @@ export interface TopologyNode {
   readonly port: number;
   /** Exactly one node per shard accepts writes. */
   readonly primary: boolean;
-  /** Its share of the sessions that read from replicas (docs/sql-replicas.md). Default: 0. */
+  /** Its share of the sessions that read from replicas (docs/sql/replicas.md). Default: 0. */
   readonly ro_weight?: number;
 }
 

@@ -120,13 +120,13 @@ export async function ensureBackupPlace(installation: Installation): Promise<voi
     // Only a note, because clusters work without backups. The output of the job has the reason.
     remark(
       context.terminal,
-      'there is no backup storage: register one with kluster create-backup-storage (docs/backup.md)',
+      'there is no backup storage: register one with kluster create-backup-storage (docs/tasks/backup.md)',
     );
     return;
   }
   remark(
     context.terminal,
-    `backups in ${path} are lost together with this machine: register another backup storage for important data (docs/backup.md)`,
+    `backups in ${path} are lost together with this machine: register another backup storage for important data (docs/tasks/backup.md)`,
   );
 }
 

@@ -16,7 +16,7 @@ export const shardStates = {
   },
   primary_open: {
     meaning:
-      'the primary accepts writes of applications, but its cluster is a [standby](standby.md), or is becoming one',
+      'the primary accepts writes of applications, but its cluster is a [standby](../tasks/standby.md), or is becoming one',
     action: 'it accepts only the writes of the manager, and its clients are disconnected',
   },
   primary_stopped: {

@@ -78,7 +78,7 @@ export function silentPrimary(shard: ShardObservation, primary: NodeObservation)
   const incomplete = whyIncomplete(present, quorum);
   if (incomplete !== null)
     return wait(
-      `${incomplete}. Start it. If it is lost for ever, see accept_lost_writes in docs/failures.md`,
+      `${incomplete}. Start it. If it is lost for ever, see accept_lost_writes in docs/tasks/failures.md`,
     );
   const connected = present.filter((replica) => hasContact(replica.answer, primary.node));
   if (connected.length > 0) return wait(`${addresses(connected)} still has contact with it`);

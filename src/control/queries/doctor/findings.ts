@@ -5,7 +5,7 @@ const remedies = {
   agent_obeys_another: 'Stop the old manager. Agents obey only the newest leader.',
   leader_unclear: 'Restart the manager that should lead. It then records itself as the leader.',
   not_healthy:
-    'Read the reason. The manager repairs what it can; docs/failures.md says what to do about the rest.',
+    'Read the reason. The manager repairs what it can; docs/tasks/failures.md says what to do about the rest.',
   certificate_missing:
     'Its servers are encrypted, but nobody verifies them. Update Kluster on the machine, and restart its agent.',
   certificate_not_renewed:

@@ -30,7 +30,7 @@ import { UnderWay } from '../../../control/queries/doctor/under-way.ts';
 
 const finding = defineFindings({
   index_unusable:
-    'Queries read the table instead. Drop the index, or replace it by a kind that docs/sql-indexes.md lists.',
+    'Queries read the table instead. Drop the index, or replace it by a kind that docs/sql/indexes.md lists.',
   index_earlier:
     'Answers are right. The manager rebuilds the index when all compute nodes have the new extension; so does rebuild_indexes.',
   index_outdated:

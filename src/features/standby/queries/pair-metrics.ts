@@ -14,7 +14,7 @@ interface PairMetric {
 export const pairMetrics: readonly PairMetric[] = [
   {
     name: 'kluster_standby_state',
-    help: '1 for each cluster of a pair, with its role and state (docs/standby.md)',
+    help: '1 for each cluster of a pair, with its role and state (docs/tasks/standby.md)',
     labels: ({ state }) => ({ state }),
     value: () => 1,
   },
