@@ -43,7 +43,9 @@ export function placeOf(page: string, name: string): { from: number; to: number;
     ?.at(-1);
   const from = begin + beginOf(name).length;
   if (begin === -1 || to === -1 || heading === undefined || page.slice(from, to).includes('<!--'))
-    throw new Error(`docs/reference/benchmarks.md lacks a heading with the lines ${beginOf(name)} and ${end} below it`);
+    throw new Error(
+      `docs/reference/benchmarks.md lacks a heading with the lines ${beginOf(name)} and ${end} below it`,
+    );
   return {
     from,
     to,
@@ -61,7 +63,11 @@ export function withSection(page: string, name: string, section: string): string
 
 /** Replaces the second cell of the README's row whose first cell links to the anchor. */
 export function withHeadline(readme: string, anchor: string, headline: string): string {
-  const row = new RegExp(String.raw`^(\|[^|\n]*\(docs/reference/benchmarks\.md#${anchor}\)[^|\n]*\|).*\|$`, 'm');
-  if (!row.test(readme)) throw new Error(`README.md has no row that links to docs/reference/benchmarks.md#${anchor}`);
+  const row = new RegExp(
+    String.raw`^(\|[^|\n]*\(docs/reference/benchmarks\.md#${anchor}\)[^|\n]*\|).*\|$`,
+    'm',
+  );
+  if (!row.test(readme))
+    throw new Error(`README.md has no row that links to docs/reference/benchmarks.md#${anchor}`);
   return readme.replace(row, (_, first: string) => `${first} ${headline} |`);
 }

@@ -18,7 +18,7 @@ export const pages: readonly GeneratedPage[] = [
   { path: 'docs/reference/errors.md', content: errorTable },
   { path: 'docs/internals/shards.md', content: shardStateTable },
   { path: 'docs/tasks/monitoring.md', content: figureTable },
-  { path: 'docs/sql/queries.md', content: compatibilityText },
+  { path: 'docs/reference/compatibility.md', content: compatibilityText },
 ];
 
 const begin = '<!-- made by `npm run docs`; changes are lost -->';

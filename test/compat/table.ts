@@ -22,9 +22,9 @@ const meanings: Readonly<Record<Verdict, string>> = {
 const isolationMeanings: Readonly<Record<IsolationVerdict, string>> = {
   equal: 'the same rows and errors in every step',
   conflict: 'only one of the servers ends a transaction because of a conflict, or with another error',
-  waits: 'a step [waits for a lock](transactions.md#row-locks) that PostgreSQL does not take',
+  waits: 'a step [waits for a lock](../known-issues.md#row-locks) that PostgreSQL does not take',
   refused: 'a statement is not supported',
-  rows: 'a step finds [rows that were committed after it began](transactions.md#isolation)',
+  rows: 'a step finds [rows that were committed after it began](../known-issues.md#reads-without-a-single-snapshot)',
 };
 
 /** How many tests have each verdict, as a table for the documents. */
@@ -52,14 +52,17 @@ function verdictTable<Name extends string>(
   ].join('\n');
 }
 
-/** The part of docs/sql/queries.md that is made from the results of `npm run compat`. */
-export const compatibilityText = (): string =>
-  [
+/** The part of docs/reference/compatibility.md that is made from the results of `npm run compat`. */
+export function compatibilityText(): string {
+  const onOneNode = verdictTable(isolationRecords, isolationMeanings);
+  const spread = verdictTable(spreadRecords, isolationMeanings);
+  return [
     verdictTable(regressionRecords, meanings),
     "PostgreSQL's isolation specs run the steps of several sessions in many orders, which are called permutations.",
-    verdictTable(isolationRecords, isolationMeanings),
+    onOneNode,
     'They also run with their sessions spread over two compute nodes.',
-    verdictTable(spreadRecords, isolationMeanings),
-    'The test suites of Django 5.2 and SQLAlchemy 2.0 pass, except for tests that meet one of these differences:',
+    spread === onOneNode ? 'The counts are the same there.' : spread,
+    'In their last run, the test suites of Django 5.2 and SQLAlchemy 2.0 passed, except for tests that met one of these differences:',
     differenceList(),
   ].join('\n\n');
+}

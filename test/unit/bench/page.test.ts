@@ -10,7 +10,8 @@ import { scratchDirectory } from '../../support/scratch.ts';
 const section = (title: string, name: string, text: string): string =>
   `## ${title}\n\nBy hand.\n\n<!-- bench ${name} -->\n\n${text}\n\n<!-- end -->\n`;
 const page = `${section('A move, again', 'move', 'old move')}\n${section('Other', 'move-back', 'old other')}`;
-const readme = '| what | measured |\n| - | - |\n| [Move](docs/reference/benchmarks.md#a-move-again) | old |\n';
+const readme =
+  '| what | measured |\n| - | - |\n| [Move](docs/reference/benchmarks.md#a-move-again) | old |\n';
 
 const result: Result = {
   table: [
@@ -52,7 +53,9 @@ describe('npm run bench -- --write', () => {
     ];
     expect(after.refusal).toBeUndefined();
     expect(after.page).toBe(page.replace('old move', table.join('\n')));
-    expect(after.readme).toContain('| [Move](docs/reference/benchmarks.md#a-move-again) | 1,235 ms for $& rows |\n');
+    expect(after.readme).toContain(
+      '| [Move](docs/reference/benchmarks.md#a-move-again) | 1,235 ms for $& rows |\n',
+    );
   });
 
   it('refuses a run beside other programs', async () => {

@@ -1,6 +1,6 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
@@ -53,8 +53,28 @@ describe('the documents', () => {
     expect(paths.filter((path) => !existsSync(join(root, path)))).toEqual([]);
   });
 
-  it.each(pages.filter((page) => page.startsWith('docs/')))('%s is in a list of pages', async (page) => {
-    const list = page.startsWith('docs/internals/') ? 'ARCHITECTURE.md' : 'README.md';
-    expect(await readFile(join(root, list), 'utf8')).toContain(`](${page})`);
+  const index = 'docs/README.md';
+  const listed = pages.filter((page) => page.startsWith('docs/') && page !== index);
+
+  it.each(listed)('%s is in a list of pages', async (page) => {
+    // The test of the tutorials runs those that the README names.
+    const list = page.startsWith('docs/tutorials/') ? 'README.md' : index;
+    expect(await readFile(join(root, list), 'utf8')).toContain(`](${relative(dirname(list), page)})`);
   });
+});
+
+describe('hints and comments', () => {
+  it.each(['src', 'compute/src', 'console/src', 'monitoring', 'clients'])(
+    'in %s name only existing pages',
+    async (folder) => {
+      const files = await readdir(join(root, folder), { recursive: true });
+      const broken: string[] = [];
+      for (const file of files.filter((path) => /\.(?:tsx?|[ch]|py|yml|json)$/.test(path))) {
+        const text = readFileSync(join(root, folder, file), 'utf8');
+        for (const [link] of text.matchAll(/\bdocs\/[\w/-]+\.md(?:#[\w-]+)?/g))
+          if (await isBroken('README.md', link)) broken.push(`${file}: ${link}`);
+      }
+      expect(broken).toEqual([]);
+    },
+  );
 });
