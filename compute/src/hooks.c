@@ -39,6 +39,7 @@
 #include "cluster/notify/notify.h"
 #include "constraints/deferred_key.h"
 #include "constraints/deferred_trigger.h"
+#include "definitions/log/ddl_temporary.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_work.h"
 #include "definitions/replay/folded_calls.h"
@@ -463,7 +464,7 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 	copied = kluster_refuse_local_utility(statement);
 	if (!kluster_is_defining())
 	{
-		kluster_settle_foreign_keys(statement);
+		kluster_settle_foreign_keys(statement, kluster_is_temporary);
 		kluster_refuse_ddl_with_pending(statement);
 	}
 	if (IsA(statement, CopyStmt))

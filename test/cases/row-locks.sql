@@ -241,3 +241,26 @@ create table t (id int primary key, n int) partition by range (id); create table
 begin; update t set n = 1 where id = 2; insert into t values (5, 0)
 B: begin; update t set n = 2 where id in (4, 7); update t set n = 1 where id = (select id from t where n = 0 order by id limit 1 for update) returning *; commit
 commit
+
+-- case: action-waits-for-deleted-child
+create table p (id int primary key); create table c (id int primary key, p int default 2 references p on delete set default); insert into p values (1), (2); insert into c values (1, 1)
+B: begin; delete from c
+begin isolation level repeatable read; delete from p where id = 1
+B: commit
+commit
+table p
+
+-- case: outdated-row-is-locked
+create table t (id int primary key, n int); insert into t values (1, 0), (2, 0), (3, 0)
+begin isolation level repeatable read; table t; savepoint s
+B: update t set n = 1 where id = 2
+B: begin; select * from t where id > 1 for update
+update t set n = 5 where id = 2 -- at once
+rollback to s; delete from t where id < 3 -- at once
+rollback to s; select * from t where id = 2 for share nowait
+rollback to s; select * from t where id = 3 for share nowait
+rollback to s; select * from t where id = 2 for update skip locked
+rollback to s; select * from t where id = 3 for update skip locked
+update t set n = 7 where id in (1, 3)
+B: commit
+commit; table t

@@ -206,10 +206,11 @@ prepare_from(int first, const List *constraints)
 }
 
 void
-kluster_settle_foreign_keys(Node *statement)
+kluster_settle_foreign_keys(Node *statement, bool (*is_temporary)(Node *))
 {
 	if (!IsTransactionState() || IsA(statement, ExecuteStmt) || IsA(statement, ExplainStmt) ||
-		(GetCommandLogLevel(statement) != LOGSTMT_DDL && !IsA(statement, TruncateStmt)))
+		(GetCommandLogLevel(statement) != LOGSTMT_DDL && !IsA(statement, TruncateStmt)) ||
+		(pending != NIL && is_temporary(statement)))
 		return;
 	for (int i = 0, prepared = 0; i < list_length(pending); i++)
 	{

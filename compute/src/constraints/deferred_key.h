@@ -33,8 +33,8 @@ extern void kluster_end_round(EState *estate);
 /* Can something wait for the commit that comes before the deferred triggers of a new statement? */
 extern bool kluster_may_have_put_off(void);
 
-/* Before DDL: ends the deferred checks of foreign keys that hold already, so that only the others can be in its way. */
-extern void kluster_settle_foreign_keys(Node *statement);
+/* Before DDL: ends the deferred checks of foreign keys that hold already, so that only the others can be in its way. None is for temporary objects. */
+extern void kluster_settle_foreign_keys(Node *statement, bool (*is_temporary)(Node *));
 
 /* Raises PostgreSQL's error if a check or a trigger for changed rows of this table waits for the commit. */
 extern void kluster_refuse_with_pending(Oid relid, const char *command);

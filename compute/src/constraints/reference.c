@@ -7,6 +7,7 @@
 #include "access/transam.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
+#include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
@@ -18,6 +19,7 @@
 #include "base/relation_facts.h"
 #include "constraints/deferred_key.h"
 #include "constraints/reference.h"
+#include "read/locking/stamps.h"
 #include "read/row_digest.h"
 #include "read/snapshot_rows.h"
 #include "remote/transactions/commit_wait.h"
@@ -179,6 +181,8 @@ kluster_reference(Oid constraint, bool at_referenced)
 																			 : key->columns)[i % key->count]);
 	for (int i = 0; i < key->count; i++)
 		get_typlenbyval(reference->types[i], &reference->lengths[i], &reference->by_value[i]);
+	if (!at_referenced)
+		reference->types[key->count] = XIDOID;
 	while (kluster_is_for_referenced_partition(key))
 		key = kluster_read_foreign_key_entry(key->parent);
 	reference->key = key;
@@ -350,6 +354,11 @@ kluster_run_reference_query(KlusterReference *reference, KlusterReferenceQuery q
 		nulls[i] = change->key.nulls[i] ? 'n' : ' ';
 		values[key->count + i] = change->replacement.values[i];
 		nulls[key->count + i] = query != KLUSTER_ON_UPDATE || change->replacement.nulls[i] ? 'n' : ' ';
+	}
+	if (query == KLUSTER_FIND_WRITTEN)
+	{
+		values[key->count] = TransactionIdGetDatum(kluster_own_version());
+		nulls[key->count] = ' ';
 	}
 	/* After an error the rollback restores the user. */
 	GetUserIdAndSecContext(&user, &context);

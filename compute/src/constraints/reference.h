@@ -22,6 +22,7 @@ typedef enum KlusterReferenceQuery
 {
 	KLUSTER_FIND_REFERENCED,
 	KLUSTER_FIND_REFERENCING,
+	KLUSTER_FIND_WRITTEN, /* a referencing row with the version of this transaction, which is the parameter after the values */
 	KLUSTER_ALL_REFERENCING, /* its rows stay in SPI_tuptable */
 	KLUSTER_ON_DELETE,
 	KLUSTER_ON_UPDATE,

@@ -19,6 +19,7 @@
 #include "constraints/violation.h"
 #include "read/locking/locker.h"
 #include "read/snapshot_rows.h"
+#include "table/table_shape.h"
 
 static int
 count_nulls(const KlusterReference *reference, const KlusterKeyRow *row)
@@ -56,6 +57,8 @@ finds(KlusterReference *reference, KlusterReferenceQuery query, const KlusterKey
 			kluster_append_referenced(&sql, reference);
 		else
 			kluster_append_referencing(&sql, reference, row->nulls);
+		if (query == KLUSTER_FIND_WRITTEN)
+			appendStringInfo(&sql, " AND xmin OPERATOR(pg_catalog.=) $%d", key->count + 1);
 		if (query != KLUSTER_FIND_REFERENCED)
 			appendStringInfoString(&sql, " LIMIT 1");
 		if (!reference->only_reads &&
@@ -93,6 +96,17 @@ locks_referenced(KlusterReference *reference, const KlusterKeyRow *row)
 	return true;
 }
 
+/* Does a row still have the new value? Under a key that is not valid, earlier rows may have it too. */
+static bool
+is_still_stored(KlusterReference *reference, const KlusterKeyRow *row)
+{
+	Oid relid = reference->key->relid;
+	bool skips_earlier = reference->key->not_valid && !reference->is_validating && !reference->only_reads &&
+						 kluster_is_managed(relid) && kluster_table(relid)->has_stamps;
+
+	return finds(reference, skips_earlier ? KLUSTER_FIND_WRITTEN : KLUSTER_FIND_REFERENCING, row);
+}
+
 /* In this order one query is mostly enough. */
 bool
 kluster_violates_reference(KlusterReference *reference, const KlusterKeyRow *row)
@@ -105,7 +119,7 @@ kluster_violates_reference(KlusterReference *reference, const KlusterKeyRow *row
 		KlusterReference mixed = *reference;
 
 		kluster_forget_reference_plans(&mixed);
-		return finds(&mixed, KLUSTER_FIND_REFERENCING, row);
+		return is_still_stored(&mixed, row);
 	}
 	if (kluster_is_known_value(reference, row))
 		return false;
@@ -113,7 +127,7 @@ kluster_violates_reference(KlusterReference *reference, const KlusterKeyRow *row
 		return kluster_has_referencing(reference, row) && !finds(reference, KLUSTER_FIND_REFERENCED, row);
 	if (reference->may_be_withdrawn && !finds(reference, KLUSTER_FIND_REFERENCING, row))
 		return false;
-	if (locks_referenced(reference, row) || !finds(reference, KLUSTER_FIND_REFERENCING, row))
+	if (locks_referenced(reference, row) || !is_still_stored(reference, row))
 		return false;
 	/* Another row with the same key does not make up for one that was deleted during the wait. */
 	if (IsolationUsesXactSnapshot() || missed != kluster_missed_rows)

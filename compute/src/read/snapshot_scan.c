@@ -13,6 +13,7 @@
 #include "read/snapshot_rows.h"
 #include "read/snapshot_scan.h"
 #include "remote/connections/state.h"
+#include "remote/statements/metadata.h"
 #include "remote/transactions/isolation.h"
 #include "remote/transactions/locking_text.h"
 #include "table/mirrors.h"
@@ -42,6 +43,22 @@ rows_of(const KlusterScan *scan, const char *sql)
 						   kluster_find_outside(sql, " FROM ") + strlen(" FROM "));
 }
 
+/* One row answers a check. If the snapshot has one, the check need not wait for its updates. */
+static bool
+shares_first_key(const KlusterRowLocker *locker, const KlusterRows *rows, const List *found)
+{
+	const List *first =
+		kluster_rows(kluster_connection(rows->shard, KLUSTER_WRITE),
+					 psprintf("SELECT %s FROM %s WHERE %s AND (%s) LIMIT 1",
+							  kluster_entry_lock_text(locker, rows->alias, LCS_FORKEYSHARE, LockWaitBlock),
+							  rows->table, kluster_found_condition(locker, found, KLUSTER_WITH_BIRTH),
+							  rows->condition));
+
+	if (first != NIL && ((char **) linitial(first))[0][0] != '1')
+		kluster_raise_concurrent_update();
+	return first != NIL;
+}
+
 /* For a foreign key: a locking read, which finds the newest rows. If few match, it names their keys, and so locks no others. */
 static const char *
 for_newest_rows(const KlusterScan *scan, const char *plain)
@@ -59,13 +76,14 @@ for_newest_rows(const KlusterScan *scan, const char *plain)
 	kluster_end_finder(finder);
 	if (!is_complete)
 		return psprintf("%s%s", plain, clause);
-	/* One row answers a check. If the snapshot has one, the check need not wait for its updates. */
+	/* The locking read would pass over a row that is deleted or changed while it waits. */
+	if (locker->is_for_change && scan->node->ss.ps.qual == NULL)
+	{
+		kluster_lock_rows(locker, found);
+		scan->candidates->are_locked = true;
+	}
 	if (found != NIL && kluster_locks_only_keys(locker) && scan->node->ss.ps.qual == NULL &&
-		kluster_has_row(kluster_connection(rows.shard, KLUSTER_WRITE),
-						psprintf("SELECT 1 FROM %s WHERE %s AND IF(%s, %s, 0) LIMIT 1", rows.table,
-								 kluster_found_condition(locker, found, KLUSTER_WITH_BIRTH), rows.condition,
-								 kluster_entry_lock_text(locker, rows.alias, LCS_FORKEYSHARE,
-														 LockWaitBlock))))
+		shares_first_key(locker, &rows, found))
 		clause = "";
 	return psprintf("SELECT /*+ %s */%s FROM %s WHERE %s AND (%s)%s", kluster_key_hint(&rows),
 					pnstrdup(plain + strlen("SELECT"),

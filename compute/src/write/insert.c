@@ -243,8 +243,7 @@ void
 kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *target)
 {
 	prepare_conflicts(modify, plan, target);
-	if (plan != NULL && plan->operation == CMD_INSERT && modify->conflicts == NULL &&
-		modify->references != NIL)
+	if (plan != NULL && plan->operation == CMD_INSERT && modify->upsert == NULL && modify->references != NIL)
 		modify->early = kluster_take_early_triggers(target);
 	kluster_begin_stored_rows(modify);
 
@@ -399,6 +398,23 @@ forget_searches(KlusterConflicts *conflicts)
 	conflicts->conditions = NIL;
 }
 
+/* Early triggers precede the checks of its keys, and with ON CONFLICT only the answer tells whether they fire. */
+static bool
+logs_when_stored(const KlusterModify *modify)
+{
+	return modify->conflicts != NULL && modify->early != NULL && modify->early->trig_insert_after_row;
+}
+
+void
+kluster_pass_new_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
+{
+	kluster_capture_insert(modify, target, row);
+	if (!logs_when_stored(modify))
+		return;
+	kluster_queue_early_triggers(modify->early, modify->owner, target, NULL, row);
+	kluster_log_change(modify->references, NULL, row);
+}
+
 static void
 append_row(KlusterModify *modify, StringInfo start, TupleTableSlot *slot)
 {
@@ -432,7 +448,8 @@ append_row(KlusterModify *modify, StringInfo start, TupleTableSlot *slot)
 	add_search(modify, slot);
 	add_conditions(modify, slot);
 	kluster_add_written_keys(modify->written_keys, slot);
-	kluster_log_change(modify->references, NULL, slot);
+	if (!logs_when_stored(modify))
+		kluster_log_change(modify->references, NULL, slot);
 	modify->rows++;
 	modify->is_sending = false;
 	MemoryContextSwitchTo(caller);
@@ -520,6 +537,7 @@ send_locking(KlusterModify *modify, bool is_attempt)
 		.estate = modify->estate,
 		.row = modify->rows == 1 ? modify->first : NULL,
 		.locks_duplicate = !is_attempt,
+		.arbiters = modify->conflicts->keys,
 		.is_attempt = is_attempt,
 	};
 	uint64 stored;
@@ -624,7 +642,7 @@ store_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot)
 		if (fate != KLUSTER_STORED && kluster_insert_row(modify, slot) == 0)
 			return NULL;
 		if (modify->conflicts != NULL)
-			kluster_capture_insert(modify, target, slot);
+			kluster_pass_new_row(modify, target, slot);
 		return slot;
 	}
 	kluster_send_interfering(modify);

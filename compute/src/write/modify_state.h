@@ -96,6 +96,9 @@ extern void kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, Res
 /* insert.c: checks the policies and constraints for a new row. */
 extern void kluster_check_new_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row);
 
+/* insert.c: gives a row that ON CONFLICT has inserted to transition tables and early triggers. */
+extern void kluster_pass_new_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row);
+
 /* The state for inserts into the table. */
 extern KlusterModify *kluster_inserter(ResultRelInfo *target);
 

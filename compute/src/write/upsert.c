@@ -271,8 +271,7 @@ stored_as_new(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *prop
 {
 	ListCell *cell;
 
-	kluster_capture_insert(modify, target, proposed);
-	kluster_queue_early_triggers(modify->early, modify->owner, target, NULL, proposed);
+	kluster_pass_new_row(modify, target, proposed);
 	foreach(cell, modify->upsert->arbiters)
 	{
 		KlusterArbiter *arbiter = lfirst(cell);

@@ -1,7 +1,8 @@
 import { beforeAll, expect, it } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { seedsOf } from '../../support/lifetime/seeds.ts';
-import { compareSchedules } from '../../support/schedules/compare.ts';
+import { compareSchedules, playToEnd } from '../../support/schedules/compare.ts';
+import { layoutOf } from '../../support/schedules/layouts.ts';
 import { openTrack, raceOfNumbers, runAllRaces } from '../../support/schedules/races.ts';
 import { Stage } from '../../support/schedules/stage.ts';
 import { startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
@@ -13,16 +14,36 @@ const port = 29_840;
 
 let first: ComputeNode;
 let second: SecondComputeNode;
+let stage: Stage;
 
 beforeAll(async () => {
   first = await startComputeNode(port);
   second = await startSecondComputeNode(first, 2, port + 1);
+  stage = await Stage.open(first, second, port + 2);
 });
 
 it('gives the rows, errors and waits of PostgreSQL in generated schedules', async () => {
-  const stage = await Stage.open(first, second, port + 2);
   const { faults } = await compareSchedules(stage, seedsOf('0-24,55-74,105-124,200-214'));
   expect(faults.join('\n')).toBe('');
+});
+
+it.each([
+  ['serializable', true],
+  ['repeatable read', false],
+])('finds out whether write skew in %s has a serial order', async (level, isSerial) => {
+  const layout = layoutOf(0);
+  const texts = [
+    `begin isolation level ${level}`,
+    'update p set ref = (select sum(ref) from p) where id = ?',
+    'commit',
+  ];
+  const steps = texts.flatMap((text) =>
+    [0, 1].map((session) => ({ session, text: text.replace('?', String(2 + 2 * session)) })),
+  );
+  await stage.define(layout);
+  expect(
+    await playToEnd(stage, layout, [...steps, { session: 0, text: 'select * from all_rows' }]),
+  ).toMatchObject({ isSerial });
 });
 
 it('has no orphan, duplicate, lost update or deadlock after races', async () => {

@@ -1,5 +1,7 @@
-import { scheduleOf, type Schedule } from './generator.ts';
-import { isKnown, kindOf, type Difference } from './kinds.ts';
+import { scheduleOf, type Schedule, type Step } from './generator.ts';
+import { isKnown, kindOf, needsSerialOrder, type Difference, type End } from './kinds.ts';
+import type { Layout } from './layouts.ts';
+import { serialOrdersOf } from './serial-order.ts';
 import { waits, type Answer, type Event } from './side.ts';
 import { isSameEvent, type RowOrder, type Stage } from './stage.ts';
 
@@ -17,6 +19,15 @@ const otherOrders = permutations.map((places): RowOrder => ({
   places: [places, places, places],
   usesIndexes: false,
 }));
+
+/** Lets the cluster go on alone, and searches a serial order that explains what it commits. */
+export async function playToEnd(stage: Stage, layout: Layout, steps: readonly Step[]): Promise<End> {
+  const events = await stage.playToEndOnCluster(layout, steps);
+  for (const order of [usualOrder, ...otherOrders])
+    for (const statements of serialOrdersOf(events))
+      if (await stage.holdsOnPostgres(layout, statements, order)) return { events, isSerial: true };
+  return { events, isSerial: false };
+}
 
 /**
  * PostgreSQL leaves open in which order a statement comes to its rows. So the cluster is right if it equals PostgreSQL with the rows
@@ -36,6 +47,8 @@ async function compare(
     if (found === undefined || expected === undefined || isSameEvent(found, expected))
       return { events, difference: undefined };
     difference = { schedule, before: events.slice(0, -1), expected, found };
+    if (needsSerialOrder(difference))
+      return { events, difference: { ...difference, end: await playToEnd(stage, schedule.layout, model) } };
     if (isKnown(kindOf(difference))) break;
   }
   return { events, difference };
@@ -70,16 +83,20 @@ const shownAnswers = ({ session, answers }: Event): string =>
     .map(([of, answer]) => `${of === session ? '' : `${nameOf(of)}: `}${shownAnswer(answer)}`)
     .join('; ');
 
-function shown({ schedule: { seed, layout }, before, expected, found }: Difference): string {
+const shownEvent = (event: Event): string =>
+  `${nameOf(event.session)}: ${event.text} -- ${shownAnswers(event)}`;
+
+function shown({ schedule: { seed, layout }, before, expected, found, end }: Difference): string {
   return [
     `-- seed ${seed}`,
     ...layout.definitions,
     layout.tables.map(({ name, rows }) => `insert into ${name} values ${rows.join(', ')}`).join('; '),
-    ...before.map((event) => `${nameOf(event.session)}: ${event.text} -- ${shownAnswers(event)}`),
+    ...before.map(shownEvent),
     `${nameOf(found.session)}: ${found.text}`,
     `  -- PostgreSQL: ${shownAnswers(expected)}`,
     `  -- cluster:    ${shownAnswers(found)}`,
     ...(found.requests ?? []).map((request) => `  -- InnoDB waits for ${request}`),
+    ...(end?.events.slice(before.length + 1) ?? []).map(shownEvent),
   ].join('\n');
 }
 

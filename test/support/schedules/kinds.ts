@@ -2,12 +2,20 @@ import type { Schedule } from './generator.ts';
 import { cancel, waits, type Answer, type Event } from './side.ts';
 import { hasDeadlock } from './stage.ts';
 
+/** A whole schedule on the cluster alone. */
+export interface End {
+  readonly events: readonly Event[];
+  readonly isSerial: boolean;
+}
+
 /** The first event in which the cluster differs. */
 export interface Difference {
   readonly schedule: Schedule;
   readonly before: readonly Event[];
   readonly expected: Event;
   readonly found: Event;
+  /** If `needsSerialOrder`. */
+  readonly end?: End;
 }
 
 /** A statement with another answer. */
@@ -61,6 +69,9 @@ const waitsForGap = ({ found }: Symptom): boolean =>
     /INSERT_INTENTION$|^(?!PRIMARY|kluster_key_lock)\S+ S$/.test(request),
   );
 
+const failsForDependencies = ({ postgres }: Symptom): boolean =>
+  postgres.message?.includes('read/write dependencies') === true;
+
 /** The transaction has given a row the primary key of one in its snapshot, which another one has removed. InnoDB shows only one of them. */
 function hasReusedKey({ own, statement, before }: Symptom): boolean {
   return (
@@ -90,22 +101,29 @@ const knownKinds: Readonly<Record<string, (symptom: Symptom) => boolean>> = {
   'more 40001 in SERIALIZABLE': ({ own, cluster }) => isSerializable(own) && cluster.text === 'ERROR 40001',
   'locks are kept after a rollback to a savepoint': (symptom) =>
     meetsLock(symptom) && symptom.others.some(hasUndone),
-  'SERIALIZABLE fails earlier or only on PostgreSQL': ({ postgres }) =>
-    postgres.message?.includes('read/write dependencies') === true,
-  'a duplicate key fails at once on one side, and waits on the other': ({ postgres, cluster }) =>
-    [postgres.text, cluster.text].toSorted().join() === `ERROR 23505,${waits}`,
+  'SERIALIZABLE fails earlier or only on PostgreSQL, and the cluster commits a serial order': ({ end }) =>
+    end?.isSerial === true,
+  'a duplicate in a UNIQUE key fails without a wait for the update of its row': ({ postgres, cluster }) =>
+    postgres.text === waits && cluster.text === 'ERROR 23505' && cluster.message?.endsWith('_key"') === true,
   'the check of a unique index locks gaps': (symptom) =>
     [waits, 'ERROR 40P01'].includes(symptom.cluster.text) && waitsForGap(symptom),
+  'an UPDATE waits for the lock of its duplicate, or an INSERT is in a deadlock before it has found it': ({
+    postgres,
+    cluster,
+    statement,
+    found,
+  }) =>
+    postgres.text === 'ERROR 23505' &&
+    (hasDeadlock(found.answers)
+      ? statement.startsWith('insert')
+      : cluster.text === waits && /^update|do update set code/.test(statement)),
   'FOR SHARE queues behind a waiting writer': (symptom) =>
     symptom.statement.includes('for share') &&
     meetsLock(symptom) &&
     symptom.others.some((other) => other.at(-1)?.answer === waits),
   'a row that moves within its distributed table locks its parent': inSeeds(632),
   'a statement locks rows before their turn': inSeeds(2196, 3906),
-  'SERIALIZABLE works with locks after failures in earlier schedules': inSeeds(2580),
   'with a snapshot, FOR KEY SHARE takes an update for a conflict only if it has waited': inSeeds(2004, 4730),
-  'with a snapshot, a foreign key passes over a row that is deleted while it waits': inSeeds(2625, 4538),
-  'with a snapshot, the conflict with a locked row shows only after the wait': inSeeds(4610),
   'a reused primary key hides the row of the snapshot': (symptom) =>
     symptom.cluster.text !== waits && hasReusedKey(symptom),
   'PostgreSQL waits for the newer version of a row in spite of NOWAIT or SKIP LOCKED': ({
@@ -129,10 +147,14 @@ function symptomsOf(difference: Difference): readonly Symptom[] {
   });
 }
 
+export const needsSerialOrder = (difference: Difference): boolean =>
+  symptomsOf(difference).some(failsForDependencies);
+
 const brief = ({ text }: Answer): string => (text === waits || text.startsWith('ERROR') ? text : 'answers');
 
 /** A known kind, or else a description by which similar differences are counted together. */
 export function kindOf(difference: Difference): string {
+  if (difference.end?.isSerial === false) return 'no serial order explains what the cluster commits';
   const symptoms = symptomsOf(difference);
   const known = Object.entries(knownKinds).find(([, holds]) => symptoms.some(holds));
   if (known !== undefined) return known[0];

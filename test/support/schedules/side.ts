@@ -59,6 +59,8 @@ export class Side {
   readonly #running = new Map<number, Promise<void>>();
   #answers = new Map<number, Answer>();
   #settings = '';
+  /** The sessions that have had a serialization failure. */
+  readonly #failed = new Set<number>();
 
   private constructor(owner: Client, sessions: readonly Session[]) {
     this.owner = owner;
@@ -69,6 +71,7 @@ export class Side {
   static async open(first: SqlAddress, second: SqlAddress): Promise<Side> {
     const owner = await connect(first);
     await owner.query(`CREATE ROLE ${player}`);
+    await owner.query(`CREATE TABLE public.successes (n int); GRANT ALL ON public.successes TO ${player}`);
     const sessions: Session[] = [];
     for (const address of [first, second, first]) {
       const client = await connect(address);
@@ -123,14 +126,25 @@ export class Side {
 
   async #run({ session, text }: Step): Promise<void> {
     const answer = await answerOf(this.session(session).client, text);
+    if (answer.text === 'ERROR 40001') this.#failed.add(session);
     this.#answers.set(session, answer);
     this.#running.delete(session);
   }
 
   async #cancel(session: number): Promise<void> {
+    if (!this.#running.has(session)) return;
     const { monitor, pid } = this.session(session);
     await monitor.query('SELECT pg_cancel_backend($1)', [pid]);
     await this.#running.get(session);
+  }
+
+  /** After three in a row, a session of the cluster works with locks. A writer that commits begins this count again. */
+  async forgetFailures(): Promise<void> {
+    for (const session of this.#failed)
+      await this.session(session).client.query(
+        'BEGIN ISOLATION LEVEL REPEATABLE READ; INSERT INTO public.successes VALUES (1); COMMIT',
+      );
+    this.#failed.clear();
   }
 
   async rollBack(): Promise<void> {

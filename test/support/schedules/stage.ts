@@ -5,6 +5,7 @@ import { afterFile } from '../run/after-file.ts';
 import type { SecondComputeNode } from '../second-compute-node.ts';
 import type { Schedule, Step } from './generator.ts';
 import { forPostgres, type Layout } from './layouts.ts';
+import type { Statement } from './serial-order.ts';
 import { watchShardWaits, type ShardWaits } from './shard-waits.ts';
 import { cancel, player, Side, waits, type Answer, type Event } from './side.ts';
 
@@ -19,6 +20,9 @@ export interface RowOrder {
 const lastingMs = 150;
 /** In ms, for the cluster to find a deadlock. */
 const deadlockMs = 8000;
+
+/** In ms, for an insert to find out that it waits for a duplicate. */
+const duplicateMs = 3000;
 
 export const hasDeadlock = (answers: ReadonlyMap<number, Answer>): boolean =>
   [...answers.values()].some(({ text }) => text === 'ERROR 40P01');
@@ -76,7 +80,7 @@ export class Stage {
     this.#schemas.add(schema);
   }
 
-  async playOnPostgres({ layout, steps }: Schedule, order: RowOrder): Promise<readonly Event[]> {
+  async #resetPostgres(layout: Layout, order: RowOrder): Promise<Side> {
     const side = this.#plain;
     await side.use(
       layout,
@@ -85,6 +89,22 @@ export class Stage {
     await side.owner.query(
       `truncate ${layout.tables.map(({ name }) => name).join(', ')}; ${filling(layout, order)}`,
     );
+    return side;
+  }
+
+  /** Whether PostgreSQL gives these answers in one session. */
+  async holdsOnPostgres(layout: Layout, statements: readonly Statement[], order: RowOrder): Promise<boolean> {
+    const side = await this.#resetPostgres(layout, order);
+    let holds = true;
+    for (const { text, answer } of statements) {
+      const { answers } = await side.take({ session: 0, text }, () => Promise.resolve(false));
+      holds &&= answer === undefined || answer === answers.get(0)?.text;
+    }
+    return holds;
+  }
+
+  async playOnPostgres({ layout, steps }: Schedule, order: RowOrder): Promise<readonly Event[]> {
+    const side = await this.#resetPostgres(layout, order);
     const unended = [...new Set(steps.map(({ session }) => session))].filter((session) =>
       steps
         .findLast((step) => step.session === session && /^(?:begin|commit|rollback$)/.test(step.text))
@@ -134,12 +154,32 @@ export class Stage {
     return rowCount !== 0 || !all.some(({ holders }) => all.some(({ pid }) => holders.includes(pid)));
   }
 
-  /** Ends with the first event that differs. */
-  async playOnCluster(layout: Layout, model: readonly Event[]): Promise<readonly Event[]> {
+  async #resetCluster(layout: Layout): Promise<Side> {
     const side = this.#cluster;
     await side.use(layout, `SET statement_timeout = ${2 * deadlockMs}`);
     const emptying = layout.tables.map(({ name }) => `delete from ${name}`).toReversed();
     await side.owner.query(`${emptying.join('; ')}; ${filling(layout)}`);
+    await side.forgetFailures();
+    return side;
+  }
+
+  /** Takes all steps, whatever their answers. Those of a session that waits are put off, and the last one follows all answers. */
+  async playToEndOnCluster(layout: Layout, steps: readonly Step[]): Promise<readonly Event[]> {
+    const side = await this.#resetCluster(layout);
+    const left = steps.slice(0, -1);
+    const events: Event[] = [];
+    const next = () =>
+      left.findIndex(({ session, text }) => text === cancel || !side.running.includes(session));
+    const mayGoOn = async () => next() >= 0 && (await this.#shards.count()) >= side.running.length;
+    while (left.length > 0)
+      for (const step of left.splice(next(), 1)) events.push(await side.take(step, mayGoOn));
+    for (const step of steps.slice(-1)) events.push(await side.take(step, mayGoOn));
+    return events;
+  }
+
+  /** Ends with the first event that differs. */
+  async playOnCluster(layout: Layout, model: readonly Event[]): Promise<readonly Event[]> {
+    const side = await this.#resetCluster(layout);
     const events: Event[] = [];
     for (const expected of model) {
       const event = await side.take(expected, this.#allWaitOnCluster(expected));
@@ -163,7 +203,9 @@ export class Stage {
       if (running.every((session) => answers.get(session)?.text === waits)) return true;
       since ??= performance.now();
       const isInDeadlock = hasDeadlock(answers) && running.length > 1 && !hasDeadlock(side.answers);
-      return performance.now() - since > (isInDeadlock ? deadlockMs : lastingMs);
+      const hasDuplicate = running.some((session) => answers.get(session)?.text === 'ERROR 23505');
+      const usualMs = hasDuplicate ? duplicateMs : lastingMs;
+      return performance.now() - since > (isInDeadlock ? deadlockMs : usualMs);
     };
   }
 }

@@ -1,6 +1,7 @@
 /* ddl_foreign_key_switch.c: DISABLE and ENABLE TRIGGER ALL for foreign keys. */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
 #include "miscadmin.h"
@@ -9,15 +10,34 @@
 #include "definitions/keys/ddl_foreign_key_switch.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
+#include "table/deferrable_key.h"
 #include "table/foreign_key.h"
 #include "table/part.h"
 #include "table/table_keys.h"
+#include "table/table_shape.h"
+
+/* PostgreSQL checks these with system triggers too. Here they stay in force, also for a superuser. */
+static void
+refuse_for_deferrable_keys(Oid relid)
+{
+	Relation table = table_open(relid, AccessShareLock);
+	ListCell *cell;
+
+	foreach(cell, kluster_is_managed(relid) ? kluster_deferrable_keys(table) : NIL)
+		if (((const KlusterDeferrableKey *) lfirst(cell))->deferrable)
+			ereport(ERROR, (errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+							errmsg("permission denied: \"Unique_ConstraintTrigger_%u\" is a system trigger",
+								   ((const KlusterDeferrableKey *) lfirst(cell))->constraint)));
+	table_close(table, AccessShareLock);
+}
 
 static void
 switch_table(Oid relid, bool disables)
 {
 	const List *keys = kluster_foreign_keys_of(relid, 0);
 
+	if (!kluster_replaying() && !superuser())
+		refuse_for_deferrable_keys(relid);
 	if (keys == NIL)
 		return;
 	if (!kluster_replaying() && !superuser())

@@ -9,6 +9,7 @@
 
 #include "read/locking/key_wait.h"
 #include "read/locking/lock_text.h"
+#include "read/locking/outdated.h"
 #include "remote/connections/deadlock.h"
 #include "remote/connections/failure.h"
 #include "remote/connections/state.h"
@@ -124,7 +125,7 @@ wait_aside(KeyWait *wait, KlusterConnection *own)
 }
 
 bool
-kluster_await_key_sharers(const KlusterRowLocker *locker, const List *rows)
+kluster_await_key_sharers(KlusterRowLocker *locker, const List *rows)
 {
 	KlusterConnection *own = kluster_connection(locker->shard, KLUSTER_WRITE);
 	KeyWait wait = {locker, KLUSTER_KEY_LOCK, LCS_FORUPDATE,
@@ -137,6 +138,7 @@ kluster_await_key_sharers(const KlusterRowLocker *locker, const List *rows)
 	{
 		if (kluster_uses_snapshots() && is_free(&wait, own, KLUSTER_KEY_LOCK, LCS_FORUPDATE))
 			break;
+		kluster_refuse_outdated(locker, rows);
 		if (overtakings == MOST_OVERTAKINGS)
 		{
 			kluster_execute(own, touch(&wait, "", KLUSTER_KEY_LOCK, " FOR UPDATE"), NULL);

@@ -12,7 +12,7 @@
  *
  * It waits only for a single row, and returns false for several: the wait could end at one that this transaction shares.
  */
-extern bool kluster_await_key_sharers(const KlusterRowLocker *locker, const List *rows);
+extern bool kluster_await_key_sharers(KlusterRowLocker *locker, const List *rows);
 
 /* For rows that other transactions have changed: returns when these have ended. */
 extern void kluster_await_writers(const KlusterRowLocker *locker, const List *rows);

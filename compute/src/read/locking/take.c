@@ -5,11 +5,14 @@
 #include "miscadmin.h"
 #include "utils/memutils.h"
 
+#include "base/caught.h"
 #include "read/locking/follow.h"
 #include "read/locking/key_wait.h"
 #include "read/locking/lock_text.h"
+#include "read/locking/outdated.h"
 #include "read/row_digest.h"
 #include "read/snapshot_rows.h"
+#include "remote/connections/settle.h"
 #include "remote/connections/state.h"
 #include "remote/statements/metadata.h"
 #include "remote/statements/statement.h"
@@ -208,6 +211,33 @@ locks_at_once(Request request, KlusterConnection *connection)
 	return ((const KlusterFoundRow *) linitial(request.rows))->outcome == KLUSTER_LOCKED;
 }
 
+/* False if it has met a lock. It keeps those that it has got before. */
+static bool
+locks_without_wait(Request request, KlusterConnection *connection)
+{
+	uint32 held = InterruptHoldoffCount;
+	MemoryContext caller = CurrentMemoryContext;
+	volatile bool is_done = true;
+
+	request.policy = LockWaitError;
+	PG_TRY();
+	{
+		(void) send_request(&request, connection);
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(caller);
+		if (geterrcode() != ERRCODE_LOCK_NOT_AVAILABLE || !kluster_is_lock_refused(connection))
+			PG_RE_THROW();
+		kluster_dismiss_error(held);
+		is_done = false;
+	}
+	PG_END_TRY();
+	if (!is_done)
+		kluster_settle(connection, 0);
+	return is_done;
+}
+
 static void
 in_halves(void (*lock)(KlusterRowLocker *, const List *), KlusterRowLocker *locker, const List *rows)
 {
@@ -242,6 +272,13 @@ lock_by_keys(KlusterRowLocker *locker, const List *rows)
 			in_halves(lock_by_keys, locker, rows);
 			return;
 		}
+		if (kluster_uses_snapshots() && locker->policy != LockWaitSkip)
+		{
+			if (locks_without_wait(request, connection))
+				return;
+			/* In a given order, the later rows have their turn only after the wait. */
+			kluster_refuse_outdated(locker, locker->is_ordered ? list_make1(linitial(rows)) : rows);
+		}
 		if (send_request(&request, connection) || !request.may_retreat)
 			return;
 		kluster_discard_branch(connection);
@@ -258,13 +295,19 @@ count_rows(const KlusterRowLocker *locker, KlusterConnection *connection, const 
 
 /* A row of the snapshot may only be missed if this transaction has removed it, or if SKIP LOCKED has left it out. */
 static void
-refuse_lost_rows(const KlusterRowLocker *locker, const List *missed)
+refuse_lost_rows(KlusterRowLocker *locker, const List *missed)
 {
 	int expected = count_rows(locker, kluster_connection(locker->shard, KLUSTER_READ), missed);
 
-	if (expected == 0 || (locker->policy == LockWaitSkip &&
-						  count_rows(locker, kluster_ddl_connection(locker->shard), missed) >= expected))
+	if (expected == 0)
 		return;
+	if (locker->policy == LockWaitSkip &&
+		(locker->table->has_stamps ||
+		 count_rows(locker, kluster_ddl_connection(locker->shard), missed) >= expected))
+	{
+		kluster_refuse_outdated(locker, missed);
+		return;
+	}
 	if (!locker->is_for_change)
 		kluster_raise_concurrent_update();
 	ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
@@ -323,6 +366,8 @@ share_keys(KlusterRowLocker *locker, const List *rows)
 		in_halves(share_keys, locker, rows);
 		return;
 	}
+	if (!is_free)
+		kluster_refuse_outdated(locker, rows);
 	request.policy = LockWaitBlock;
 	version = is_free ? NULL : committed_version(locker, rows);
 	(void) send_request(&request, connection);

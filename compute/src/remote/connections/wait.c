@@ -16,6 +16,8 @@
 /* In ms; maximum time for one step of a cleanup after an error. */
 #define CLEANUP_MILLISECONDS 5000
 
+const KlusterLongWait *kluster_long_wait = NULL;
+
 TimestampTz
 kluster_cleanup_end(void)
 {
@@ -110,6 +112,19 @@ event_of_long_wait(const KlusterConnection *connection, TimestampTz *since)
 	return PG_WAIT_EXTENSION;
 }
 
+static void
+look_meanwhile(const KlusterConnection *connection)
+{
+	const KlusterLongWait *wait = kluster_long_wait;
+
+	if (wait == NULL || wait->connection != connection || connection->sending || connection->stream != NULL)
+		return;
+	/* It waits too. */
+	kluster_long_wait = NULL;
+	wait->look(wait);
+	kluster_long_wait = wait;
+}
+
 int
 kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
 {
@@ -148,6 +163,8 @@ kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
 		prepare_wait_set(connection, events);
 		if (WaitEventSetWait(connection->wait_set, timeout, &happened, 1, shown) == 0)
 		{
+			if (timeout > 0 && until == 0)
+				look_meanwhile(connection);
 			if (timeout > 0)
 				continue;
 			connection->given_up = moved;

@@ -13,6 +13,16 @@
  */
 extern int kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until);
 
+/* What a statement does after each KLUSTER_LOOK_MILLISECONDS without an answer. It may raise an error, like a cancel. */
+typedef struct KlusterLongWait
+{
+	KlusterConnection *connection;
+	void (*look)(const struct KlusterLongWait *wait);
+} KlusterLongWait;
+
+/* NULL: nothing. Whoever sets it resets it, also after an error. */
+extern const KlusterLongWait *kluster_long_wait;
+
 /*
  * Has the topology changed to another server? The old one may hang for ever, because it was replaced for not
  * answering. For a replica: has it stopped answering?

@@ -1,10 +1,11 @@
 /*
- * change_text.c: the parts of an UPDATE or DELETE that this extension has written for a shard.
+ * change_text.c: the parts of a change that this extension has written for a shard.
  */
 #include "postgres.h"
 
 #include "lib/stringinfo.h"
 
+#include "base/assertion.h"
 #include "base/quote.h"
 #include "write/sending/change_text.h"
 
@@ -66,4 +67,48 @@ kluster_assigned_value(const KlusterChangeText *change, const char *column)
 			return lfirst(value);
 	}
 	return NULL;
+}
+
+/* `*at`: an opening bracket; it is moved behind the closing one. */
+static List *
+take_list(const char **at)
+{
+	const char *items;
+	List *list = NIL;
+
+	KLUSTER_ASSERT(**at == '(');
+	++*at;
+	for (items = take_until(at, ")"); *items != '\0';)
+		list = lappend(list, take_until(&items, ","));
+	return list;
+}
+
+List *
+kluster_inserted_values(const char *sql, const List *columns)
+{
+	const char *at = kluster_find_outside(sql, "(");
+	const List *names = take_list(&at);
+	List *positions = NIL;
+	List *rows = NIL;
+	const ListCell *cell;
+
+	foreach(cell, columns)
+		for (int i = 0; i < list_length(names); i++)
+			if (strcmp(list_nth(names, i), lfirst(cell)) == 0)
+				positions = lappend_int(positions, i);
+	if (positions == NIL || list_length(positions) < list_length(columns))
+		return NIL;
+	at += strlen(" VALUES ");
+	do
+	{
+		List *literals = take_list(&at);
+		const char *row = "";
+
+		KLUSTER_ASSERT(list_length(literals) == list_length(names));
+		foreach(cell, positions)
+			row = psprintf("%s,%s", row, (char *) list_nth(literals, lfirst_int(cell)));
+		rows = lappend(rows, psprintf("(%s)", row + 1));
+		list_free_deep(literals);
+	} while (*at++ == ',');
+	return rows;
 }

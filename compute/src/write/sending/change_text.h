@@ -1,5 +1,5 @@
 /*
- * change_text.h: the parts of an UPDATE or DELETE that this extension has written for a shard.
+ * change_text.h: the parts of a change that this extension has written for a shard.
  *
  * They are rarely needed, so they are read from its text. Statements that wait
  * for the end of their query are kept only as text.
@@ -24,5 +24,8 @@ extern KlusterChangeText *kluster_read_change(const char *sql);
 
 /* The expression that is assigned to a column; NULL if there is none. `column`: its name in MySQL, without quotes. */
 extern const char *kluster_assigned_value(const KlusterChangeText *change, const char *column);
+
+/* For each row of an INSERT, its literals in the `columns` (quoted names), like "(1,'x')". NIL if it lacks one of them. */
+extern List *kluster_inserted_values(const char *sql, const List *columns);
 
 #endif

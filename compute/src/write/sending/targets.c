@@ -25,6 +25,7 @@
 #include "base/quote.h"
 #include "remote/statements/statement.h"
 #include "remote/transactions/isolation.h"
+#include "write/sending/locked_duplicate.h"
 #include "write/sending/snapshot_change.h"
 #include "write/sending/targets.h"
 #include "constraints/violation.h"
@@ -166,6 +167,26 @@ kluster_append_duplicate_failure(StringInfo out, const char *column)
 	appendStringInfo(out, " ON DUPLICATE KEY UPDATE %s = ~0 + (%s <=> %s)", name.data, name.data, name.data);
 }
 
+static void
+await_answer(KlusterConnection *connection)
+{
+	KlusterWaitingInsert insert = {{connection, kluster_look_for_duplicate}, connection->blame.relation};
+
+	if (connection->later == NULL)
+		return;
+	insert.sql = kluster_find_outside(connection->later, "INSERT INTO ");
+	kluster_long_wait = *insert.sql != '\0' && connection->blame.raise != NULL ? &insert.wait : NULL;
+	PG_TRY();
+	{
+		kluster_await(connection);
+	}
+	PG_FINALLY();
+	{
+		kluster_long_wait = NULL;
+	}
+	PG_END_TRY();
+}
+
 /* The connection for the change. From now on its errors are reported for this table. */
 static KlusterConnection *
 connection_for(const KlusterChange *change, uint32 shard, KlusterAccess access)
@@ -176,7 +197,7 @@ connection_for(const KlusterChange *change, uint32 shard, KlusterAccess access)
 						  change->operation == CMD_INSERT, change->keeps_keys, change->estate == NULL};
 
 	/* The running statement must end first, because it concerns another row. */
-	kluster_await(connection);
+	await_answer(connection);
 	kluster_before_write(&write);
 	kluster_blame(connection, &blame);
 	connection->wants_shard_keys = !kluster_is_managed(change->relation);
@@ -220,9 +241,8 @@ send_later(const KlusterChange *change, KlusterConnection *connection)
 	note_stored(change, connection);
 }
 
-/* False if a key refuses it. */
 static bool
-send_change(const KlusterChange *change, KlusterConnection *connection, uint64 *affected)
+send_text(const KlusterChange *change, KlusterConnection *connection, uint64 *affected)
 {
 	const char *sql = with_hint(change, change->sql);
 	bool (*is_expected)(KlusterConnection *) = change->is_attempt ? is_failed_attempt : is_refused;
@@ -233,6 +253,37 @@ send_change(const KlusterChange *change, KlusterConnection *connection, uint64 *
 		return false;
 	kluster_end_rider(change->rider, connection);
 	return true;
+}
+
+/* With ON CONFLICT, one of several new rows can be the reason to skip another. */
+static bool
+fails_by_duplicate(const KlusterChange *change)
+{
+	return change->operation == CMD_INSERT && !change->is_attempt &&
+		   (change->conflicts == NULL || (change->conflicts->keys != NIL && change->rows == 1));
+}
+
+/* False if a key refuses it. */
+static bool
+send_change(const KlusterChange *change, KlusterConnection *connection, uint64 *affected)
+{
+	KlusterWaitingInsert insert = {{connection, kluster_look_for_duplicate},
+								   change->relation,
+								   change->sql,
+								   change->conflicts != NULL ? change->conflicts->keys : change->arbiters};
+	volatile bool is_done = false;
+
+	kluster_long_wait = fails_by_duplicate(change) ? &insert.wait : NULL;
+	PG_TRY();
+	{
+		is_done = send_text(change, connection, affected);
+	}
+	PG_FINALLY();
+	{
+		kluster_long_wait = NULL;
+	}
+	PG_END_TRY();
+	return is_done;
 }
 
 /* A query after the change would hide its warnings. */
@@ -430,9 +481,10 @@ insert_later(const KlusterChange *change)
 	ListCell *cell;
 
 	note(change, change->rows);
-	if (change->shard != KLUSTER_ALL_SHARDS && may_be_cut(change->sql))
+	if (change->shard != KLUSTER_ALL_SHARDS &&
+		(!kluster_cached_connection(KLUSTER_DATA, first)->begun || may_be_cut(change->sql)))
 	{
-		/* It may leave a note, so its answer is needed now. */
+		/* It may have to be repeated, or leave a note, so its answer is needed now. */
 		(void) execute(change, change->shard, KLUSTER_WRITE);
 		return;
 	}
@@ -465,7 +517,7 @@ static void
 await_change(KlusterConnection *connection, void *argument)
 {
 	if (connection->key.purpose == KLUSTER_DATA)
-		kluster_await(connection);
+		await_answer(connection);
 }
 
 void
@@ -474,5 +526,5 @@ kluster_await_change(uint32 shard)
 	if (shard == KLUSTER_ALL_SHARDS)
 		kluster_each_connection(await_change, NULL);
 	else
-		kluster_await(kluster_connection(shard, KLUSTER_READ));
+		await_answer(kluster_connection(shard, KLUSTER_READ));
 }

@@ -62,6 +62,7 @@ typedef struct KlusterChange
 
 	bool
 		locks_duplicate; /* its end is of kluster_append_duplicate_lock(): a row that was there does not count */
+	const List *arbiters; /* for that clause, KlusterConflicts.keys */
 	bool
 		is_attempt; /* an INSERT that affects no row if a key or kluster_append_duplicate_failure() refuses one */
 
