@@ -264,3 +264,19 @@ rollback to s; select * from t where id = 3 for update skip locked
 update t set n = 7 where id in (1, 3)
 B: commit
 commit; table t
+
+-- case: reused-key-covers-row-of-snapshot
+create table t (a text, id int, n int, primary key (a, id)); insert into t select 'a', g, g from generate_series(1, 4) g
+create function covers(s text) returns bool language plpgsql as $$ begin execute s; begin perform from t; exception when serialization_failure then raise sqlstate 'K0001'; end; raise sqlstate 'K0002'; exception when sqlstate 'K0001' then return true; when sqlstate 'K0002' then return false; end $$
+begin isolation level repeatable read; table t
+B: delete from t where id = 1
+K: do $$ begin assert covers('insert into t values (''a'', 9, 0), (''a'', 1, 0)'); end $$
+K: do $$ begin assert covers('insert into t values (''a'', 2, 0), (''a'', 1, 0) on conflict do nothing'); end $$
+K: do $$ begin assert covers('insert into t values (''a'', 1, 0) on conflict (a, id) do update set n = 0'); end $$
+K: do $$ begin assert covers('update t set id = id - 1 where id > 1'); end $$
+K: do $$ begin assert covers('update t set id = id - 1 where id > 1 returning *'); end $$
+K: do $$ begin assert covers('update t set a = ''a'', id = 1 where id = 2'); end $$
+delete from t where id = 2; update t set id = id - 1 where id > 2; update t set id = id, a = 'a' where id > 1; insert into t values ('a', 4, 0), ('a', 3, 0) on conflict do nothing
+table t
+insert into t values ('a', 1, 7); commit
+table t

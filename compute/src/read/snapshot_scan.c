@@ -8,6 +8,7 @@
 #include "executor/executor.h"
 
 #include "base/quote.h"
+#include "read/covered_rows.h"
 #include "read/locking/lock_text.h"
 #include "read/relation.h"
 #include "read/snapshot_rows.h"
@@ -118,7 +119,11 @@ note_read(const KlusterScan *scan, const char *sql)
 	ListCell *cell;
 
 	foreach(cell, scan->relids)
+	{
 		kluster_require_table_in_snapshot(lfirst_oid(cell), read.shard);
+		if (!kluster_needs_newest_rows(scan->node->ss.ps.state))
+			kluster_refuse_covered_rows(lfirst_oid(cell));
+	}
 	kluster_before_read(&read);
 }
 

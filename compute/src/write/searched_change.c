@@ -6,6 +6,7 @@
 
 #include "base/quote.h"
 #include "base/settings.h"
+#include "read/covered_rows.h"
 #include "read/consistent_read.h"
 #include "read/locking/lock_plan.h"
 #include "read/locking/lock_text.h"
@@ -88,6 +89,8 @@ kluster_begin_searched(const KlusterChange *change, const char *alias, const Lis
 	kluster_require_snapshot(searched->locker->shard);
 	if (IsolationUsesXactSnapshot() && !kluster_uses_snapshots())
 		searched->locker = NULL;
+	else if (!searched->search.needs_newest)
+		kluster_refuse_covered_rows(change->relation);
 	return searched;
 }
 
@@ -204,8 +207,12 @@ change_by_keys(const KlusterSearchedChange *searched, const List *rows, KlusterK
 
 	if (rows == NIL)
 		return 0;
+	change.keeps_primary_keys = searched->search.keeps_keys != NULL;
 	foreach(cell, rows)
+	{
 		must_check |= ((const KlusterFoundRow *) lfirst(cell))->has_changed;
+		change.keeps_primary_keys &= !((const KlusterFoundRow *) lfirst(cell))->changes_key;
+	}
 	change.sql = psprintf("%s WHERE %s AND ((%s) + 0) IS TRUE", searched->head,
 						  kluster_found_condition(searched->locker, rows, test),
 						  must_check ? searched->search.condition : "TRUE");

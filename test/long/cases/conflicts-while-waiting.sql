@@ -45,6 +45,13 @@ insert into t values (1, 5), (2, 5)
 B: select pg_sleep(0.8); delete from t; commit
 table t
 
+-- case: insert-into-table-newer-than-snapshot
+create table t (id int primary key); create table u (id int primary key, n int)
+begin isolation level repeatable read; table t
+B: create table v (id int primary key); alter table u add m int
+insert into v values (1); insert into u values (1, 1)
+commit; table u; table v
+
 -- case: new-orphan-beside-old-one
 create table p (a int, b int, primary key (a, b)); create table c (id int, a int, b int); insert into c values (1, 9, 9), (2, 9, null)
 alter table c add foreign key (a, b) references p match full deferrable not valid
@@ -90,3 +97,14 @@ select * from log order by id, op; select * from c order by id
 create table t (id int unique deferrable)
 alter table t disable trigger all
 alter table t enable trigger all
+
+-- case: keys-of-many-types-in-snapshot
+create table "a (b" ("k,)" text, u uuid, f float8, d numeric(5,2), y bytea, doc jsonb, tags int[], primary key ("k,)", u, f, d, y)); create index on "a (b" using gin (tags); create table t (id bigint primary key)
+K: alter table t set (distribute_by = id, partitions = 2)
+begin isolation level repeatable read; insert into "a (b" select repeat('é''),', 300) || g, md5(g::text)::uuid, g / 3.0, g, '\x29', '{"a": ")"}', '{1,2}' from generate_series(1, 3) g
+update "a (b" set "k,)" = "k,)" || 'x'; update "a (b" set d = d + 1; update "a (b" set f = f * 2, y = 'b'; update "a (b" set "k,)" = 'short ' where d = 2
+insert into t values (1), (2), (3); update t set id = id + 10; savepoint s
+update "a (b" set d = d + 999
+rollback to s; update "a (b" set u = (select null::uuid)
+rollback to s; commit
+table t; select md5("k,)"), u, f, d, y from "a (b"

@@ -72,22 +72,6 @@ const waitsForGap = ({ found }: Symptom): boolean =>
 const failsForDependencies = ({ postgres }: Symptom): boolean =>
   postgres.message?.includes('read/write dependencies') === true;
 
-/** The transaction has given a row the primary key of one in its snapshot, which another one has removed. InnoDB shows only one of them. */
-function hasReusedKey({ own, statement, before }: Symptom): boolean {
-  return (
-    has(own, /isolation level/) &&
-    own.slice(0, -1).some(({ text, answer }) => {
-      const table = /^(?:insert into|update) (\w) (?:values .*\(|set id = )[246]\b/.exec(text)?.[1];
-      if (table === undefined || !/^(?:INSERT|UPDATE) [1-9]/.test(answer)) return false;
-      const removal = new RegExp(`^(?:delete from ${table} |update ${table} set id)`);
-      return (
-        new RegExp(`\\b${table}\\b`).test(statement) &&
-        before.some((event) => removal.test(event.text) && !own.some((one) => one.text === event.text))
-      );
-    })
-  );
-}
-
 /** For rare kinds, whose symptoms would also fit other faults. */
 const inSeeds =
   (...seeds: readonly number[]) =>
@@ -124,8 +108,8 @@ const knownKinds: Readonly<Record<string, (symptom: Symptom) => boolean>> = {
   'a row that moves within its distributed table locks its parent': inSeeds(632),
   'a statement locks rows before their turn': inSeeds(2196, 3906),
   'with a snapshot, FOR KEY SHARE takes an update for a conflict only if it has waited': inSeeds(2004, 4730),
-  'a reused primary key hides the row of the snapshot': (symptom) =>
-    symptom.cluster.text !== waits && hasReusedKey(symptom),
+  '40001 for a read after the reuse of a primary key of the snapshot': ({ cluster }) =>
+    cluster.message?.endsWith('was reused') === true,
   'PostgreSQL waits for the newer version of a row in spite of NOWAIT or SKIP LOCKED': ({
     statement,
     postgres,

@@ -104,10 +104,10 @@ kluster_is_lock_refused(KlusterConnection *connection)
 }
 
 bool
-kluster_execute_and_ask(KlusterConnection *connection, const char *sql, const char *query, uint64 *affected,
-						bool (*is_expected)(KlusterConnection *))
+kluster_execute_and_ask(KlusterConnection *connection, const char *sql, const char *effect, const char *query,
+						uint64 *affected, bool (*is_expected)(KlusterConnection *))
 {
-	if (!kluster_execute_as(connection, psprintf("%s; %s", sql, query), sql, NULL, is_expected))
+	if (!kluster_execute_as(connection, psprintf("%s; %s", sql, query), effect, NULL, is_expected))
 		return false;
 	kluster_note_used_tables(connection, query);
 	*affected = connection->affected;

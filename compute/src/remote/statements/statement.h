@@ -21,7 +21,8 @@ extern bool kluster_execute_as(KlusterConnection *connection, const char *sql, c
 							   uint64 *affected, bool (*is_expected)(KlusterConnection *));
 
 /* The same for a change, followed by a query for one row of truth values. These are in `connection->truths` afterwards. */
-extern bool kluster_execute_and_ask(KlusterConnection *connection, const char *sql, const char *query,
-									uint64 *affected, bool (*is_expected)(KlusterConnection *));
+extern bool
+kluster_execute_and_ask(KlusterConnection *connection, const char *sql, const char *effect, const char *query,
+						uint64 *affected, bool (*is_expected)(KlusterConnection *));
 
 #endif

@@ -13,6 +13,7 @@
 #include "utils/rel.h"
 
 #include "constraints/reference_ahead.h"
+#include "read/covered_rows.h"
 #include "read/own_changes.h"
 #include "read/statistics/tally.h"
 #include "remote/connection.h"
@@ -23,8 +24,10 @@
 #include "table/table_connection.h"
 #include "table/table_shape.h"
 #include "base/quote.h"
+#include "remote/statements/metadata.h"
 #include "remote/statements/statement.h"
 #include "remote/transactions/isolation.h"
+#include "write/sending/key_reuse.h"
 #include "write/sending/locked_duplicate.h"
 #include "write/sending/snapshot_change.h"
 #include "write/sending/targets.h"
@@ -242,17 +245,55 @@ send_later(const KlusterChange *change, KlusterConnection *connection)
 }
 
 static bool
-send_text(const KlusterChange *change, KlusterConnection *connection, uint64 *affected)
+send_text(const KlusterChange *change, KlusterConnection *connection, const char *sql, uint64 *affected,
+		  bool (*is_expected)(KlusterConnection *))
 {
-	const char *sql = with_hint(change, change->sql);
-	bool (*is_expected)(KlusterConnection *) = change->is_attempt ? is_failed_attempt : is_refused;
-
 	if (change->rider == NULL)
-		return kluster_execute_unless(connection, sql, affected, is_expected);
-	if (!kluster_execute_and_ask(connection, sql, change->rider->sql, affected, is_expected))
+		return kluster_execute_as(connection, sql, change->sql, affected, is_expected);
+	if (!kluster_execute_and_ask(connection, sql, change->sql, change->rider->sql, affected, is_expected))
 		return false;
 	kluster_end_rider(change->rider, connection);
 	return true;
+}
+
+/* A table that is newer than the snapshot can be written, but not read. */
+static bool
+is_stopped(KlusterConnection *connection)
+{
+	return is_failed_attempt(connection) || kluster_error_code(connection) == ER_TABLE_DEF_CHANGED;
+}
+
+static int
+count_rows(KlusterConnection *connection, const char *rows)
+{
+	return atoi(kluster_value(connection, psprintf("SELECT COUNT(*) FROM %s", rows)));
+}
+
+/* The rows that a change may cover (key_reuse.h). */
+typedef struct Rivals
+{
+	const char *rows; /* NULL: none */
+	int count;		  /* before the change */
+} Rivals;
+
+/* Mostly there are no rivals. So they are counted in the same request, which an overflow ends if there are some. */
+static bool
+send_after_count(const KlusterChange *change, KlusterConnection *connection, Rivals *rivals, uint64 *affected)
+{
+	const char *sql = with_hint(change, change->sql);
+
+	if (rivals->rows != NULL)
+	{
+		if (send_text(change, connection,
+					  psprintf("SELECT ~0 + COUNT(*) INTO @kluster_held FROM %s; %s", rivals->rows, sql),
+					  affected, is_stopped))
+			return true;
+		if (is_refused(connection))
+			return false;
+		if (kluster_error_code(connection) != ER_TABLE_DEF_CHANGED)
+			rivals->count = count_rows(connection, rivals->rows);
+	}
+	return send_text(change, connection, sql, affected, change->is_attempt ? is_failed_attempt : is_refused);
 }
 
 /* With ON CONFLICT, one of several new rows can be the reason to skip another. */
@@ -265,7 +306,7 @@ fails_by_duplicate(const KlusterChange *change)
 
 /* False if a key refuses it. */
 static bool
-send_change(const KlusterChange *change, KlusterConnection *connection, uint64 *affected)
+send_change(const KlusterChange *change, KlusterConnection *connection, Rivals *rivals, uint64 *affected)
 {
 	KlusterWaitingInsert insert = {{connection, kluster_look_for_duplicate},
 								   change->relation,
@@ -276,7 +317,7 @@ send_change(const KlusterChange *change, KlusterConnection *connection, uint64 *
 	kluster_long_wait = fails_by_duplicate(change) ? &insert.wait : NULL;
 	PG_TRY();
 	{
-		is_done = send_text(change, connection, affected);
+		is_done = send_after_count(change, connection, rivals, affected);
 	}
 	PG_FINALLY();
 	{
@@ -331,9 +372,12 @@ execute(const KlusterChange *change, uint32 shard, KlusterAccess access)
 {
 	KlusterConnection *connection = connection_for(change, shard, access);
 	const char *sql = change->sql;
+	Rivals rivals = {NULL};
 	uint64 affected;
 
-	if (!send_change(change, connection, &affected))
+	if (kluster_may_reuse_keys(change) && shard == kluster_reading_shard(change->shard))
+		rivals.rows = kluster_rows_with_new_keys(change);
+	if (!send_change(change, connection, &rivals, &affected))
 	{
 		if (change->is_attempt)
 		{
@@ -354,6 +398,8 @@ execute(const KlusterChange *change, uint32 shard, KlusterAccess access)
 		check_warnings(connection, change);
 	else
 		check_nothing_cut(connection, change);
+	if (affected > 0 && rivals.count > 0 && count_rows(connection, rivals.rows) < rivals.count)
+		kluster_note_covered_rows(change->relation);
 	return affected;
 }
 
@@ -505,7 +551,7 @@ kluster_change_later(const KlusterChange *change)
 {
 	KlusterChange whole = with_rider(change);
 
-	if (whole.rider != NULL)
+	if (whole.rider != NULL || (change->operation == CMD_INSERT && kluster_may_reuse_keys(change)))
 		(void) kluster_change(&whole);
 	else if (change->operation == CMD_INSERT)
 		insert_later(change);

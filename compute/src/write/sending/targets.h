@@ -46,10 +46,11 @@ typedef struct KlusterChange
 	CmdType operation;
 	EState *estate; /* of its statement; NULL: DDL or TRUNCATE */
 	const char *sql;
-	const char *hint;	 /* for MySQL's optimizer; NULL: none */
-	bool names_key;		 /* its condition identifies each of its rows (row_identity.h) */
-	bool keeps_keys;	 /* it is known to assign no column of a unique key */
-	TupleTableSlot *row; /* the only stored row, for errors; NULL: several or none */
+	const char *hint;		 /* for MySQL's optimizer; NULL: none */
+	bool names_key;			 /* its condition identifies each of its rows (row_identity.h) */
+	bool keeps_keys;		 /* it is known to assign no column of a unique key */
+	bool keeps_primary_keys; /* of the rows of the snapshot, although it assigns them */
+	TupleTableSlot *row;	 /* the only stored row, for errors; NULL: several or none */
 
 	/*
 	 * For an INSERT IGNORE, otherwise NULL. INSERT IGNORE hides all errors, not only duplicates, so warnings
