@@ -13,6 +13,7 @@
 #include "utils/rel.h"
 
 #include "constraints/reference_ahead.h"
+#include "read/covered_rows.h"
 #include "read/own_changes.h"
 #include "read/statistics/tally.h"
 #include "remote/connection.h"
@@ -23,8 +24,11 @@
 #include "table/table_connection.h"
 #include "table/table_shape.h"
 #include "base/quote.h"
+#include "remote/statements/metadata.h"
 #include "remote/statements/statement.h"
 #include "remote/transactions/isolation.h"
+#include "write/sending/key_reuse.h"
+#include "write/sending/locked_duplicate.h"
 #include "write/sending/snapshot_change.h"
 #include "write/sending/targets.h"
 #include "constraints/violation.h"
@@ -166,6 +170,26 @@ kluster_append_duplicate_failure(StringInfo out, const char *column)
 	appendStringInfo(out, " ON DUPLICATE KEY UPDATE %s = ~0 + (%s <=> %s)", name.data, name.data, name.data);
 }
 
+static void
+await_answer(KlusterConnection *connection)
+{
+	KlusterWaitingInsert insert = {{connection, kluster_look_for_duplicate}, connection->blame.relation};
+
+	if (connection->later == NULL)
+		return;
+	insert.sql = kluster_find_outside(connection->later, "INSERT INTO ");
+	kluster_long_wait = *insert.sql != '\0' && connection->blame.raise != NULL ? &insert.wait : NULL;
+	PG_TRY();
+	{
+		kluster_await(connection);
+	}
+	PG_FINALLY();
+	{
+		kluster_long_wait = NULL;
+	}
+	PG_END_TRY();
+}
+
 /* The connection for the change. From now on its errors are reported for this table. */
 static KlusterConnection *
 connection_for(const KlusterChange *change, uint32 shard, KlusterAccess access)
@@ -176,7 +200,7 @@ connection_for(const KlusterChange *change, uint32 shard, KlusterAccess access)
 						  change->operation == CMD_INSERT, change->keeps_keys, change->estate == NULL};
 
 	/* The running statement must end first, because it concerns another row. */
-	kluster_await(connection);
+	await_answer(connection);
 	kluster_before_write(&write);
 	kluster_blame(connection, &blame);
 	connection->wants_shard_keys = !kluster_is_managed(change->relation);
@@ -220,19 +244,87 @@ send_later(const KlusterChange *change, KlusterConnection *connection)
 	note_stored(change, connection);
 }
 
-/* False if a key refuses it. */
 static bool
-send_change(const KlusterChange *change, KlusterConnection *connection, uint64 *affected)
+send_text(const KlusterChange *change, KlusterConnection *connection, const char *sql, uint64 *affected,
+		  bool (*is_expected)(KlusterConnection *))
 {
-	const char *sql = with_hint(change, change->sql);
-	bool (*is_expected)(KlusterConnection *) = change->is_attempt ? is_failed_attempt : is_refused;
-
 	if (change->rider == NULL)
-		return kluster_execute_unless(connection, sql, affected, is_expected);
-	if (!kluster_execute_and_ask(connection, sql, change->rider->sql, affected, is_expected))
+		return kluster_execute_as(connection, sql, change->sql, affected, is_expected);
+	if (!kluster_execute_and_ask(connection, sql, change->sql, change->rider->sql, affected, is_expected))
 		return false;
 	kluster_end_rider(change->rider, connection);
 	return true;
+}
+
+/* A table that is newer than the snapshot can be written, but not read. */
+static bool
+is_stopped(KlusterConnection *connection)
+{
+	return is_failed_attempt(connection) || kluster_error_code(connection) == ER_TABLE_DEF_CHANGED;
+}
+
+static int
+count_rows(KlusterConnection *connection, const char *rows)
+{
+	return atoi(kluster_value(connection, psprintf("SELECT COUNT(*) FROM %s", rows)));
+}
+
+/* The rows that a change may cover (key_reuse.h). */
+typedef struct Rivals
+{
+	const char *rows; /* NULL: none */
+	int count;		  /* before the change */
+} Rivals;
+
+/* Mostly there are no rivals. So they are counted in the same request, which an overflow ends if there are some. */
+static bool
+send_after_count(const KlusterChange *change, KlusterConnection *connection, Rivals *rivals, uint64 *affected)
+{
+	const char *sql = with_hint(change, change->sql);
+
+	if (rivals->rows != NULL)
+	{
+		if (send_text(change, connection,
+					  psprintf("SELECT ~0 + COUNT(*) INTO @kluster_held FROM %s; %s", rivals->rows, sql),
+					  affected, is_stopped))
+			return true;
+		if (is_refused(connection))
+			return false;
+		if (kluster_error_code(connection) != ER_TABLE_DEF_CHANGED)
+			rivals->count = count_rows(connection, rivals->rows);
+	}
+	return send_text(change, connection, sql, affected, change->is_attempt ? is_failed_attempt : is_refused);
+}
+
+/* With ON CONFLICT, one of several new rows can be the reason to skip another. */
+static bool
+fails_by_duplicate(const KlusterChange *change)
+{
+	return change->operation == CMD_INSERT && !change->is_attempt &&
+		   (change->conflicts == NULL || (change->conflicts->keys != NIL && change->rows == 1));
+}
+
+/* False if a key refuses it. */
+static bool
+send_change(const KlusterChange *change, KlusterConnection *connection, Rivals *rivals, uint64 *affected)
+{
+	KlusterWaitingInsert insert = {{connection, kluster_look_for_duplicate},
+								   change->relation,
+								   change->sql,
+								   change->conflicts != NULL ? change->conflicts->keys : change->arbiters};
+	volatile bool is_done = false;
+
+	kluster_long_wait = fails_by_duplicate(change) ? &insert.wait : NULL;
+	PG_TRY();
+	{
+		is_done = send_after_count(change, connection, rivals, affected);
+	}
+	PG_FINALLY();
+	{
+		kluster_long_wait = NULL;
+	}
+	PG_END_TRY();
+	return is_done;
 }
 
 /* A query after the change would hide its warnings. */
@@ -280,9 +372,12 @@ execute(const KlusterChange *change, uint32 shard, KlusterAccess access)
 {
 	KlusterConnection *connection = connection_for(change, shard, access);
 	const char *sql = change->sql;
+	Rivals rivals = {NULL};
 	uint64 affected;
 
-	if (!send_change(change, connection, &affected))
+	if (kluster_may_reuse_keys(change) && shard == kluster_reading_shard(change->shard))
+		rivals.rows = kluster_rows_with_new_keys(change);
+	if (!send_change(change, connection, &rivals, &affected))
 	{
 		if (change->is_attempt)
 		{
@@ -303,6 +398,8 @@ execute(const KlusterChange *change, uint32 shard, KlusterAccess access)
 		check_warnings(connection, change);
 	else
 		check_nothing_cut(connection, change);
+	if (affected > 0 && rivals.count > 0 && count_rows(connection, rivals.rows) < rivals.count)
+		kluster_note_covered_rows(change->relation);
 	return affected;
 }
 
@@ -430,9 +527,10 @@ insert_later(const KlusterChange *change)
 	ListCell *cell;
 
 	note(change, change->rows);
-	if (change->shard != KLUSTER_ALL_SHARDS && may_be_cut(change->sql))
+	if (change->shard != KLUSTER_ALL_SHARDS &&
+		(!kluster_cached_connection(KLUSTER_DATA, first)->begun || may_be_cut(change->sql)))
 	{
-		/* It may leave a note, so its answer is needed now. */
+		/* It may have to be repeated, or leave a note, so its answer is needed now. */
 		(void) execute(change, change->shard, KLUSTER_WRITE);
 		return;
 	}
@@ -453,7 +551,7 @@ kluster_change_later(const KlusterChange *change)
 {
 	KlusterChange whole = with_rider(change);
 
-	if (whole.rider != NULL)
+	if (whole.rider != NULL || (change->operation == CMD_INSERT && kluster_may_reuse_keys(change)))
 		(void) kluster_change(&whole);
 	else if (change->operation == CMD_INSERT)
 		insert_later(change);
@@ -465,7 +563,7 @@ static void
 await_change(KlusterConnection *connection, void *argument)
 {
 	if (connection->key.purpose == KLUSTER_DATA)
-		kluster_await(connection);
+		await_answer(connection);
 }
 
 void
@@ -474,5 +572,5 @@ kluster_await_change(uint32 shard)
 	if (shard == KLUSTER_ALL_SHARDS)
 		kluster_each_connection(await_change, NULL);
 	else
-		kluster_await(kluster_connection(shard, KLUSTER_READ));
+		await_answer(kluster_connection(shard, KLUSTER_READ));
 }
