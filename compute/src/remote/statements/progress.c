@@ -28,7 +28,7 @@
 #define CHANGES "kluster_table_changes"
 #define BEAT_MILLISECONDS 1000
 
-/* A statement that has not written its row for so long has died. As in src/moves/catalog/table-changes.ts. */
+/* A statement that has not written its row for so long has died. As in src/features/moves/catalog/table-changes.ts. */
 #define SILENT_SECONDS 60
 
 #define SHOWN_COLUMNS 11

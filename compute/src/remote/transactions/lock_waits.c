@@ -1,7 +1,7 @@
 /*
  * lock_waits.c: asks the shards which transactions wait for row locks.
  *
- * The account of compute nodes can read three tables of performance_schema for this (src/engines/mysql/accounts/lock-waits.ts).
+ * The account of compute nodes can read three tables of performance_schema for this (src/base/engines/mysql/accounts/compute-grants.ts).
  */
 #include "postgres.h"
 
