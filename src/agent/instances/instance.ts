@@ -58,12 +58,8 @@ export class Instance {
     this.#keeper = new RecordKeeper(options.record, options.store);
     this.#signs = new VitalSigns({
       ...options,
-      changed: () => {
-        this.#changed();
-      },
-      writable: () => {
-        this.#restarts.hurry();
-      },
+      changed: () => this.#changed(),
+      writable: () => this.#restarts.hurry(),
     });
   }
 
@@ -467,9 +463,8 @@ export class Instance {
   }
 
   #assertThere(): void {
-    if (this.#gone) {
+    if (this.#gone)
       throw new KlusterError('instance_not_found', `Instance ${this.#record.instanceId} was removed`);
-    }
   }
 
   #interruptStarting(): void {

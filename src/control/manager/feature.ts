@@ -1,6 +1,6 @@
 import type { AgentFeature } from '../../agent/feature.ts';
 import type { Carrier } from '../../base/core/pairs/peer.ts';
-import { Resources } from '../../base/system/resources.ts';
+import type { Resources } from '../../base/system/resources.ts';
 import type { WatchContext } from '../ha/watch/watch-loop.ts';
 import type { RestRoutes } from '../http/options.ts';
 import type { JobChange } from '../jobs/environment.ts';
@@ -8,7 +8,7 @@ import type { ImmediateJob } from '../jobs/immediate.ts';
 import type { AnyMission } from '../jobs/mission.ts';
 import type { Services } from '../jobs/services.ts';
 import type { Context } from '../missions/clusters/orders.ts';
-import { ArchiveStates } from '../queries/archive-states.ts';
+import type { ArchiveStates } from '../queries/archive-states.ts';
 import type { DoctorCheck } from '../queries/doctor/check.ts';
 import type { Gauges } from '../queries/gauges.ts';
 import type { AlarmCheck } from './alarms/problems.ts';

@@ -2,7 +2,7 @@ import type { EventDirectory } from '../http/event-directory.ts';
 import type { JobDirectory } from '../jobs/directory.ts';
 import type { Services } from '../jobs/services.ts';
 import { pastTopology } from './events/past-topology.ts';
-import { LeaderElector } from './leader-elector.ts';
+import type { LeaderElector } from './leader-elector.ts';
 
 /** The services of the newest term. After its end they can only read. */
 export function newestServices(elector: LeaderElector): Services {

@@ -2,7 +2,6 @@ import { readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { Agent } from '../../../src/agent/agent.ts';
 import type { AgentClient } from '../../../src/base/client/agent.ts';
 import type { InstanceView } from '../../../src/base/core/agent-protocol.ts';
 import { GtidSet } from '../../../src/base/core/gtid-set.ts';
@@ -29,7 +28,7 @@ const hostaddr = '127.0.2.10';
 const source = instanceId('storage-source');
 const replica = instanceId('storage-replica');
 let directory: string;
-let agent: Agent;
+let agent: Awaited<ReturnType<typeof startAgent>>;
 let client: AgentClient;
 let nodes: readonly InstanceView[];
 

@@ -1,4 +1,4 @@
-import { Catalog } from '../../catalog/catalog.ts';
+import type { Catalog } from '../../catalog/catalog.ts';
 import type { Sql } from '../../catalog/database/sql.ts';
 import type { Problem } from '../../catalog/history/alarms.ts';
 import type { DefinitionState } from '../../catalog/logs/definition-states.ts';

@@ -82,8 +82,6 @@ const remedies = {
   lock_left: 'The job has ended but still has a lock, so other jobs wait for ever. Restart the manager.',
 } as const satisfies Record<string, string>;
 
-export type FindingName = keyof typeof remedies;
-
 /** One difference between the catalog and reality. */
 export interface Finding {
   readonly what: string;

@@ -11,7 +11,7 @@ interface PairMetric {
 }
 
 /** Both sites have them, so that an alert also fires when one of them is lost. */
-export const pairMetrics: readonly PairMetric[] = [
+const pairMetrics: readonly PairMetric[] = [
   {
     name: 'kluster_standby_state',
     help: '1 for each cluster of a pair, with its role and state (docs/tasks/standby.md)',

@@ -2,7 +2,8 @@ import Value from 'typebox/value';
 import type { LoggedDefinition } from '../../../../base/core/definition-rows.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { numberOf, textOf, type SqlRow, type SqlSession } from '../../../../base/engines/sql.ts';
-import { expandPrepared, PastMove } from '../../../../control/catalog/moves/move-plan.ts';
+import type { PastMove } from '../../../../control/catalog/moves/move-plan.ts';
+import { expandPrepared } from '../../../../control/catalog/moves/move-plan.ts';
 
 export interface PastShard {
   readonly id: number;

@@ -15,7 +15,7 @@ import {
   readOldTables,
 } from '../../../../base/engines/mysql/user-tables.ts';
 import type { SqlSession } from '../../../../base/engines/sql.ts';
-import { PastMove } from '../../../../control/catalog/moves/move-plan.ts';
+import type { PastMove } from '../../../../control/catalog/moves/move-plan.ts';
 import type { Leftovers } from '../../../../control/jobs/leftovers.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import { readShard } from '../../../../control/missions/nodes/shard-now.ts';

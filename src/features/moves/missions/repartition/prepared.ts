@@ -4,7 +4,6 @@ export const tableName = Type.Object({ schema: Type.String(), name: Type.String(
 export type TableName = Static<typeof tableName>;
 
 const side = Type.Object({ cluster: Type.Integer(), database: Type.String() });
-export type Side = Static<typeof side>;
 
 export const repartitionPrepared = Type.Object({
   from: side,
