@@ -3,8 +3,11 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
+#include "storage/ipc.h"
+#include "storage/lock.h"
 #include "utils/guc.h"
 
 #include "base/assertion.h"
@@ -73,6 +76,16 @@ kluster_run_worker(const KlusterErrand *errand)
 	return handle != NULL;
 }
 
+/* PostgreSQL releases the locks of a session only by aborting its transaction. Without one they would outlive the process. */
+static void
+release_session_locks(int code, Datum argument)
+{
+	if (IsTransactionOrTransactionBlock())
+		return;
+	LWLockReleaseAll();
+	LockReleaseAll(DEFAULT_LOCKMETHOD, true);
+}
+
 void
 kluster_connect_worker(const char *database)
 {
@@ -93,6 +106,7 @@ kluster_connect_worker(const char *database)
 	};
 
 	BackgroundWorkerInitializeConnection(database, NULL, BGWORKER_BYPASS_ALLOWCONN);
+	before_shmem_exit(release_session_locks, (Datum) 0);
 	for (size_t i = 0; i < lengthof(settings); i++)
 		SetConfigOption(settings[i][0], settings[i][1], PGC_SUSET, PGC_S_OVERRIDE);
 }

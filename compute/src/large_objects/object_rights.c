@@ -51,7 +51,7 @@ kept_name(Oid role)
 	do
 	{
 		name = GetUserNameFromId(role, false);
-		kluster_acquire(kluster_role_name_lock(name, KLUSTER_USES_NAME), false, false);
+		kluster_acquire(kluster_role_name_lock(name, KLUSTER_USES_NAME), false);
 		AcceptInvalidationMessages();
 	} while (strcmp(name, GetUserNameFromId(role, false)) != 0);
 	return name;

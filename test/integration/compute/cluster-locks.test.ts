@@ -72,6 +72,35 @@ test('a node that is alone locks tables without the metadata server, and a new n
   expect(await lockers()).toBe(0);
 });
 
+test.each(['is cancelled just as it gets its lock', 'is terminated'])(
+  'a holder that %s leaves no lock behind',
+  async (how) => {
+    const [reader, locker] = [await actor(node), await actor(other)];
+    const holders = () =>
+      reader.column(
+        "SELECT pid FROM pg_locks WHERE relation = 'spare'::regclass AND mode = 'AccessExclusiveLock'",
+      );
+    await reader.run('BEGIN; TABLE spare');
+    const locking = locker.run('BEGIN; LOCK TABLE spare');
+    await eventually(holders).toHaveLength(1);
+    const pid = Number((await holders())[0]);
+    if (how !== 'is terminated') for (const signal of ['SIGSTOP', 'SIGINT']) process.kill(pid, signal);
+    await reader.run('COMMIT').finally(() => process.kill(pid, 'SIGCONT'));
+    await locking;
+    if (how === 'is terminated') {
+      await eventually(() =>
+        reader.column(`SELECT xact_start FROM pg_stat_activity WHERE pid = ${String(pid)}`),
+      ).toEqual([null]);
+      process.kill(pid, 'SIGTERM');
+    }
+    await locker.run('COMMIT');
+    await eventually(holders).toEqual([]);
+    await eventually(() => reader.column('SELECT count(*) FROM spare WHERE id < 0').catch(() => [])).toEqual([
+      '0',
+    ]);
+  },
+);
+
 test('a session gives way if it is in a deadlock with committed DDL of another node', async () => {
   const [a, b, bystander] = [await actor(other), await actor(node), await actor(node)];
   await a.run('CREATE TABLE above (id int PRIMARY KEY); CREATE TABLE below (id int)');

@@ -149,9 +149,9 @@ relation_of(const KlusterLock *lock)
 }
 
 static void
-acquire_tag(const KlusterLock *lock, const LOCKTAG *tag, bool lasting, bool nowait)
+acquire_tag(const KlusterLock *lock, const LOCKTAG *tag, bool nowait)
 {
-	if (LockAcquire(tag, lock->mode, lasting, nowait) == LOCKACQUIRE_NOT_AVAIL)
+	if (LockAcquire(tag, lock->mode, false, nowait) == LOCKACQUIRE_NOT_AVAIL)
 		ereport(ERROR, (errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 						errmsg("could not obtain lock on relation \"%s\"", lock->name)));
 	AcceptInvalidationMessages();
@@ -159,7 +159,7 @@ acquire_tag(const KlusterLock *lock, const LOCKTAG *tag, bool lasting, bool nowa
 
 /* The name may belong to another relation after the wait. */
 static void
-acquire_relation(KlusterLock *lock, bool lasting, bool nowait)
+acquire_relation(KlusterLock *lock, bool nowait)
 {
 	Oid relid;
 
@@ -170,27 +170,27 @@ acquire_relation(KlusterLock *lock, bool lasting, bool nowait)
 
 		CHECK_FOR_INTERRUPTS();
 		SET_LOCKTAG_RELATION(tag, MyDatabaseId, relid);
-		acquire_tag(lock, &tag, lasting, nowait);
+		acquire_tag(lock, &tag, nowait);
 		if (relation_of(lock) == relid)
 		{
 			lock->tag = tag;
 			return;
 		}
-		(void) LockRelease(&tag, lock->mode, lasting);
+		(void) LockRelease(&tag, lock->mode, false);
 	}
 }
 
 void
-kluster_acquire(KlusterLock *lock, bool lasting, bool nowait)
+kluster_acquire(KlusterLock *lock, bool nowait)
 {
 	KLUSTER_ASSERT(!lock->is_taken);
 	if (lock->schema != NULL)
-		acquire_relation(lock, lasting, nowait);
+		acquire_relation(lock, nowait);
 	else
 	{
 		LOCKTAG tag = kluster_name_tag(lock);
 
-		acquire_tag(lock, &tag, lasting, false);
+		acquire_tag(lock, &tag, false);
 		lock->tag = tag;
 	}
 	lock->is_taken = true;

@@ -46,8 +46,8 @@ extern KlusterLock *kluster_find_lock(List *locks, const KlusterLock *lock);
 /* Does an element of `locks` keep out everything that `lock` would, and for as long? */
 extern bool kluster_is_covered(List *locks, const KlusterLock *lock);
 
-/* Takes the lock in this PostgreSQL. `lasting`: as a lock of the session. With `nowait`, a conflict raises 55P03. */
-extern void kluster_acquire(KlusterLock *lock, bool lasting, bool nowait);
+/* Takes the lock in this PostgreSQL, for the transaction. With `nowait`, a conflict raises 55P03. */
+extern void kluster_acquire(KlusterLock *lock, bool nowait);
 
 /* Is there a lock for `tag`? */
 extern bool kluster_has_tag(const KlusterLock *lock);

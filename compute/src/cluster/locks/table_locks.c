@@ -152,7 +152,7 @@ acquire_here(List *locks, bool nowait)
 
 	foreach(cell, locks)
 		if (!((KlusterLock *) lfirst(cell))->is_taken)
-			kluster_acquire(lfirst(cell), false, nowait);
+			kluster_acquire(lfirst(cell), nowait);
 }
 
 static const char *

@@ -216,8 +216,11 @@ take(KlusterLock *lock)
 	if (lock->schema != NULL)
 		await_entry(locker->after);
 	if (lock->schema == NULL || is_in_database())
-		kluster_acquire(lock, true, locker->nowait && answered != locker->serial);
+		kluster_acquire(lock, locker->nowait && answered != locker->serial);
 	is_waiting = false;
+	/* Only now for the session: a cancelled wait may have got its lock, and the rollback would not release that of a session. */
+	if (kluster_has_tag(lock))
+		(void) LockAcquire(&lock->tag, lock->mode, true, false);
 	caller = MemoryContextSwitchTo(TopMemoryContext);
 	held = lappend(held, kluster_copy_lock(lock));
 	MemoryContextSwitchTo(caller);
@@ -345,7 +348,7 @@ withdraw_answer(void)
 	kluster_withdraw_answers(self.token);
 }
 
-/* Runs before PostgreSQL releases the locks. */
+/* Runs before the locks are released. */
 static void
 leave(int code, Datum argument)
 {
