@@ -24,7 +24,7 @@ const isolationMeanings: Readonly<Record<IsolationVerdict, string>> = {
   conflict: 'only one of the servers ends a transaction because of a conflict, or with another error',
   waits: 'a step [waits for a lock](../known-issues.md#row-locks) that PostgreSQL does not take',
   refused: 'a statement is not supported',
-  rows: 'a step finds [rows that were committed after it began](../known-issues.md#reads-without-a-single-snapshot)',
+  rows: 'a step finds other rows',
 };
 
 /** How many tests have each verdict, as a table for the documents. */
