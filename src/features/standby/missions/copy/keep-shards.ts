@@ -5,7 +5,7 @@ import { doubledDelayMs } from '../../../../base/core/timing.ts';
 import { ownJob } from '../../../../control/jobs/directory.ts';
 import { hasWork } from '../../core/shard-work.ts';
 import { defineSideNote, type Side } from '../../../../base/core/pairs/side.ts';
-import { readNote, writeNote, type Scope } from '../pair/sides.ts';
+import { findSide, readNote, writeNote, type Scope } from '../pair/sides.ts';
 import { copyShardsJob, findingsNote, findingsOf, workOf, type Finding } from './findings.ts';
 
 /** What the follower reports about the shards of the primary cluster. */
@@ -41,17 +41,22 @@ export async function keepShards(scope: Scope, side: Side, facts: Followed | nul
     peer.role === 'primary' && peer.term === side.term && now - side.peerSeenAt.getTime() < silenceMs;
   if (role === 'standby' && (side.isStopped || !isLed)) return;
   const work = await workOf(scope, side, findings);
-  if (!hasWork(work)) return;
-  const { catalog, jobs } = scope.services;
-  const running = await catalog.database.read((sql) => unfinishedRequests(sql, copyShardsJob), scope.signal);
-  if (running.some(({ paras }) => Number(paras['cluster_id']) === cluster)) return;
+  if (!hasWork(work) || (await isTakenCareOf(scope, side))) return;
   const text = JSON.stringify(work);
   const last = await readNote(scope, cluster, lastJobNote);
   const sinceMs = Math.abs(now - (last?.at ?? 0));
   const count = last?.work === text && sinceMs < 2 * pauses.maximumDelayMs ? last.count : 0;
   if (count > 0 && sinceMs < doubledDelayMs(pauses, count)) return;
   await writeNote(scope, cluster, lastJobNote, { work: text, count: count + 1, at: now });
-  await jobs.submit(ownJob(copyShardsJob, { cluster_id: String(cluster) }));
+  await scope.services.jobs.submit(ownJob(copyShardsJob, { cluster_id: String(cluster) }));
+}
+
+/** Whether a job copies shards, or has done so since the side was read. */
+async function isTakenCareOf(scope: Scope, { cluster, shards }: Side): Promise<boolean> {
+  const { database } = scope.services.catalog;
+  const running = await database.read((sql) => unfinishedRequests(sql, copyShardsJob), scope.signal);
+  if (running.some(({ paras }) => Number(paras['cluster_id']) === cluster)) return true;
+  return !Value.Equal((await findSide(scope, cluster))?.shards, shards);
 }
 
 /** Stores the findings, because the job reads them later. */
