@@ -6,7 +6,7 @@ import { binaryLogs } from '../../../src/base/engines/mysql/replication/binary-l
 import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
 import { BinaryLogRoom } from '../../../src/control/ha/watch/binary-log-room.ts';
 import { answerImmediately } from '../../../src/control/http/immediate.ts';
-import { queries } from '../../../src/control/queries/all.ts';
+import { immediateJobs } from '../../../src/main/job-types.ts';
 import { countJobs } from '../../../src/control/queries/count-jobs.ts';
 import { ArchiveStates } from '../../../src/control/queries/archive-states.ts';
 import { LiveTopology } from '../../../src/control/queries/topology.ts';
@@ -25,7 +25,7 @@ beforeAll(async () => {
 afterAll(() => cluster.stop());
 
 function ask(jobType: string, paras?: Json) {
-  const query = queries.find((candidate) => candidate.jobType === jobType);
+  const query = immediateJobs.find((candidate) => candidate.jobType === jobType);
   if (query === undefined) throw new Error(`there is no query ${jobType}`);
   return answerImmediately(query, { services: cluster.services, paras, gone: signal });
 }
