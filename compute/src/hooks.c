@@ -35,15 +35,15 @@
 #include "base/compat.h"
 #include "base/ddl_settings.h"
 #include "base/wait_note.h"
-#include "cluster/calls/direct_calls.h"
-#include "cluster/locks/table_locks.h"
 #include "cluster/advisory/advisory.h"
+#include "cluster/calls/direct_calls.h"
 #include "cluster/calls/replaced_calls.h"
+#include "cluster/locks/table_locks.h"
 #include "cluster/notify/notify.h"
 #include "constraints/deferred_key.h"
 #include "constraints/deferred_trigger.h"
-#include "definitions/log/ddl_temporary.h"
 #include "definitions/log/ddl_replay.h"
+#include "definitions/log/ddl_temporary.h"
 #include "definitions/log/ddl_work.h"
 #include "definitions/replay/folded_calls.h"
 #include "definitions/roles/lent_rights.h"
@@ -69,10 +69,10 @@
 #include "large_objects/first_object.h"
 #include "large_objects/object_statements.h"
 #include "large_objects/shown_objects.h"
-#include "read/expressions/risk.h"
-#include "read/expressions/term.h"
 #include "read/calls.h"
 #include "read/cursor.h"
+#include "read/expressions/risk.h"
+#include "read/expressions/term.h"
 #include "read/indexes/table_index.h"
 #include "read/joins/explain_work.h"
 #include "read/joins/key_filter.h"
@@ -89,12 +89,13 @@
 #include "read/statistics/tally.h"
 #include "read/system_column.h"
 #include "remote/connections/fence.h"
+#include "remote/connections/state.h"
 #include "remote/replicas/permission.h"
 #include "remote/replicas/route.h"
+#include "remote/statements/progress.h"
 #include "remote/transactions/exported_snapshot.h"
 #include "remote/transactions/isolation.h"
 #include "remote/transactions/snapshot.h"
-#include "remote/statements/progress.h"
 #include "remote/transactions/transaction.h"
 #include "remote/transactions/two_phase.h"
 #include "replaced_triggers.h"
@@ -788,6 +789,9 @@ at_release(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *
 		kluster_end_notifications(is_commit);
 		kluster_follow_transaction_locks(true);
 		kluster_work_after_locks();
+
+		/* After the last use of the metadata server. */
+		kluster_rest_all();
 
 		/* Last, because the client waits for all of this. */
 		kluster_track_transaction_end(is_commit);

@@ -19,8 +19,10 @@
 
 #include "base/caught.h"
 #include "base/ddl_settings.h"
+#include "base/wakeup.h"
 #include "base/worker.h"
 #include "cluster/advisory/advisory_holders.h"
+#include "cluster/locks/holders.h"
 #include "cluster/locks/lockers.h"
 #include "cluster/locks/notes.h"
 #include "cluster/members/members.h"
@@ -37,14 +39,18 @@
 
 /* All in ms. */
 #define RENEWAL 1000
-#define MEMBERS_PAUSE 200 /* between two readings of the members */
-#define ALONE_PAUSE 500
+#define QUIET_PAUSE 10000 /* between two readings without a wake-up */
+#define MEMBERS_PAUSE 200 /* the same for the members, while it matters which are silent */
+#define HOLD_PAUSE (KLUSTER_HOLD_TIME / KLUSTER_MILLISECOND / 4)
+#define UNSETTLED_PAUSE 5
 #define RETRY_PAUSE 200
 #define BEHIND_PAUSE 10
 #define PATIENCE 1000 /* with sessions that keep the node from catching up */
 
-/* After news, more follow soon, while writers wait. The pause is this part of the time since then. */
-#define PAUSE_DIVISOR 50
+/* While a step must be repeated, the pause grows by this part of the time that has passed. */
+#define PAUSE_DIVISOR 20
+
+#define TOPICS (KLUSTER_ON_MEMBERS | KLUSTER_ON_LOCKERS)
 
 extern PGDLLEXPORT void kluster_member_worker_main(Datum argument);
 
@@ -61,6 +67,23 @@ static struct
 
 static MemoryContext attempt_context = NULL;
 
+/* What the last rounds have found. All zero after a failure, so that everything is read again. */
+static struct
+{
+	int64 renewed_at;
+	int64 members_at;
+	int64 lockers_at;
+	bool has_lockers; /* of other nodes */
+	int64 unsettled_since;
+} last;
+
+/* When the next round begins. */
+typedef struct Pause
+{
+	long milliseconds;
+	int topics;
+} Pause;
+
 static bool
 is_past(TimestampTz moment, int milliseconds)
 {
@@ -74,28 +97,47 @@ has_company(void)
 	return !kluster_is_alone() || kluster_is_closed();
 }
 
-/* Renews the row of this node when it is time, and reads those of all. */
+/* A node that is alone writes nothing, and reads its row instead. */
+static void
+renew(bool has_row)
+{
+	int64 begun = kluster_clock();
+
+	if (has_row && has_company() && kluster_confirm_member())
+		kluster_note_membership(begun);
+	else
+	{
+		if (!has_row || has_company())
+			kluster_renew_member();
+		last.members_at = 0;
+	}
+	last.renewed_at = begun;
+}
+
+/* Renews the row of this node and reads those of all, each when it is time. */
 static List *
 meet_members(void)
 {
-	static TimestampTz renewed = 0;
-	static TimestampTz read = 0;
 	static List *members = NIL;
+	static bool had_company = false;
+	int64 begun = kluster_clock();
+	const KlusterMember *self = kluster_find_member(members, kluster_topology()->comp_id);
 	MemoryContext caller;
 	List *found;
 	ListCell *cell;
 
-	if (kluster_is_in_step() && !is_past(read, MEMBERS_PAUSE))
+	if (self == NULL || had_company != has_company() || kluster_age(last.renewed_at) >= RENEWAL)
+		renew(self != NULL);
+	had_company = has_company();
+	if (kluster_is_in_step() && !kluster_is_raised(KLUSTER_ON_MEMBERS, last.members_at) &&
+		kluster_age(last.members_at) <
+			(last.has_lockers || last.unsettled_since != 0 ? MEMBERS_PAUSE : QUIET_PAUSE))
 		return members;
-	if (kluster_find_member(members, kluster_topology()->comp_id) == NULL ||
-		(has_company() && is_past(renewed, RENEWAL)))
-	{
-		kluster_renew_member();
-		renewed = GetCurrentTimestamp();
-	}
 	found = kluster_read_members();
-	/* Catching up changes the row of this node. */
-	read = kluster_is_in_step() ? GetCurrentTimestamp() : 0;
+	last.members_at = begun;
+	self = kluster_find_member(found, kluster_topology()->comp_id);
+	if (self != NULL && !self->excluded)
+		kluster_note_membership(begun);
 	list_free_deep(members);
 	members = NIL;
 	caller = MemoryContextSwitchTo(TopMemoryContext);
@@ -106,8 +148,8 @@ meet_members(void)
 	return members;
 }
 
-/* A new node waits for the last step. */
-static void
+/* A new node waits for the last step. Returns whether there was something to do. */
+static bool
 follow_company(const KlusterMember *self, List *members)
 {
 	if (list_length(members) == 1 && !(self->alone && kluster_is_alone()))
@@ -119,6 +161,9 @@ follow_company(const KlusterMember *self, List *members)
 		if (kluster_are_advisory_locks_published())
 			kluster_confirm_published();
 	}
+	else
+		return false;
+	return true;
 }
 
 /* The others may have given the locks of these sessions to somebody else. Returns true if there are none any more. */
@@ -159,7 +204,7 @@ has_applied(uint64 entry)
 {
 	kluster_ddl_note_newest(entry);
 	if (kluster_ddl_progress().applied < entry)
-		kluster_ddl_wake_launcher();
+		kluster_wake(KLUSTER_ON_LOG);
 	return kluster_ddl_progress().applied >= entry;
 }
 
@@ -207,84 +252,101 @@ catch_up(const KlusterMember *self, List *members)
 	memset(&attempt, 0, sizeof(attempt));
 }
 
-/* Returns the pause until the next round. */
-static long
-run_round(void)
+/* Returns whether it must be repeated soon. */
+static bool
+follow_lockers(List *members)
 {
-	static TimestampTz last_news = 0;
-	int64 begun = kluster_clock();
+	List *lockers;
+	ListCell *cell;
+
+	if (kluster_is_in_step() && !last.has_lockers && last.unsettled_since == 0 && kluster_holders() == NIL &&
+		!kluster_is_raised(TOPICS, last.lockers_at) && kluster_age(last.lockers_at) < QUIET_PAUSE)
+		return false;
+	last.lockers_at = kluster_clock();
+	lockers = kluster_all_lockers();
+	last.has_lockers = false;
+	foreach(cell, lockers)
+		last.has_lockers |= ((KlusterLocker *) lfirst(cell))->comp_id != kluster_topology()->comp_id;
+	return kluster_tend_holders(lockers, members);
+}
+
+static Pause
+pause_in_step(void)
+{
+	Pause pause = {RENEWAL - kluster_age(last.renewed_at), TOPICS};
+
+	/* The summary shows neither recalls nor the end of a transaction. */
+	if (last.has_lockers)
+		pause.topics |= KLUSTER_ON_PEERS;
+	if (kluster_holds_values())
+		pause = (Pause){Min(pause.milliseconds, HOLD_PAUSE), TOPICS | KLUSTER_ON_PEERS};
+	if (last.unsettled_since != 0)
+	{
+		long soon = UNSETTLED_PAUSE + kluster_age(last.unsettled_since) / PAUSE_DIVISOR;
+
+		pause.milliseconds = Min(pause.milliseconds, Min(soon, kluster_ddl_poll_interval));
+	}
+	return pause;
+}
+
+static Pause
+run_round(int64 begun)
+{
 	const KlusterMember *self;
 	List *members;
+	bool is_unsettled;
 
 	if (!kluster_has_members())
 	{
 		kluster_assume_alone();
 		kluster_note_membership(begun);
 		kluster_note_caught_up(kluster_arrears());
-		return ALONE_PAUSE;
+		return (Pause){RENEWAL, TOPICS};
 	}
 	members = meet_members();
 	self = kluster_find_member(members, kluster_topology()->comp_id);
 	if (self == NULL)
-		return RETRY_PAUSE;
+		return (Pause){RETRY_PAUSE};
 	if (self->excluded && kluster_is_in_step())
 		kluster_fall_behind();
-	if (!self->excluded)
-		kluster_note_membership(begun);
-	follow_company(self, members);
+	is_unsettled = follow_company(self, members);
 	if (!kluster_is_in_step())
 		catch_up(self, members);
-	if (kluster_tend_holders(kluster_all_lockers(), members))
-		last_news = GetCurrentTimestamp();
-	if (kluster_tend_blocks())
-		last_news = GetCurrentTimestamp();
+	is_unsettled |= follow_lockers(members);
+	is_unsettled |= kluster_tend_blocks();
+	if (!is_unsettled || last.unsettled_since == 0)
+		last.unsettled_since = is_unsettled ? begun : 0;
 
-	if (!kluster_is_in_step())
-		return attempt.since != 0 && is_past(attempt.since, PATIENCE) ? RETRY_PAUSE : BEHIND_PAUSE;
-	if (!has_company())
-		return ALONE_PAUSE;
-	return Min(1 + TimestampDifferenceMilliseconds(last_news, GetCurrentTimestamp()) / PAUSE_DIVISOR,
-			   kluster_ddl_poll_interval);
+	if (kluster_is_in_step())
+		return pause_in_step();
+	return (Pause){attempt.since != 0 && is_past(attempt.since, PATIENCE) ? RETRY_PAUSE : BEHIND_PAUSE};
 }
 
-/* The rounds are short, so the same error is logged only once. */
-static void
-log_failure(void)
-{
-	static char last[256] = "";
-	const ErrorData *failure = CopyErrorData();
-
-	if (strncmp(last, failure->message, sizeof(last) - 1) != 0)
-		ereport(LOG,
-				(errmsg("this compute node cannot follow the locks of the cluster: %s", failure->message)));
-	strlcpy(last, failure->message, sizeof(last));
-}
-
-static long
-run_safely(MemoryContext context)
+static Pause
+run_safely(MemoryContext context, int64 begun)
 {
 	uint32 held = InterruptHoldoffCount;
-	volatile long pause = RETRY_PAUSE;
+	volatile Pause pause = {RETRY_PAUSE};
 
 	PG_TRY();
 	{
 		StartTransactionCommand();
 		MemoryContextSwitchTo(context);
-		pause = run_round();
+		pause = run_round(begun);
 		CommitTransactionCommand();
 		kluster_note_contact(true);
 	}
 	PG_CATCH();
 	{
 		MemoryContextSwitchTo(context);
-		log_failure();
+		kluster_log_once("this compute node cannot follow the locks of the cluster",
+						 CopyErrorData()->message);
+		memset(&last, 0, sizeof(last));
 		kluster_dismiss_error(held);
 		AbortCurrentTransaction();
 		kluster_note_contact(false);
 	}
 	PG_END_TRY();
-	MemoryContextSwitchTo(context);
-	MemoryContextReset(context);
 	return pause;
 }
 
@@ -300,23 +362,16 @@ kluster_member_worker_main(Datum argument)
 	/* The next round repeats what has failed. */
 	SetConfigOption("kluster.failover_timeout", "0", PGC_SUSET, PGC_S_OVERRIDE);
 	attempt_context = AllocSetContextCreate(TopMemoryContext, "kluster catching up", ALLOCSET_SMALL_SIZES);
-	kluster_register_member_worker();
 	for (;;)
 	{
-		long pause = kluster_ddl_poll_interval;
+		int64 begun = kluster_clock();
+		Pause pause = {RENEWAL, TOPICS};
 
-		CHECK_FOR_INTERRUPTS();
+		kluster_begin_round(context);
 		kluster_free_old_topologies();
-		if (ConfigReloadPending)
-		{
-			ConfigReloadPending = false;
-			ProcessConfigFile(PGC_SIGHUP);
-		}
-		MemoryContextSwitchTo(context);
 		if (kluster_can_follow())
-			pause = run_safely(context);
-		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, pause, PG_WAIT_EXTENSION);
-		ResetLatch(MyLatch);
+			pause = run_safely(context, begun);
+		kluster_await_topics(pause.topics, begun, pause.milliseconds, PG_WAIT_EXTENSION);
 	}
 }
 

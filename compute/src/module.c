@@ -14,13 +14,15 @@
 #include "base/settings.h"
 #include "base/update.h"
 #include "base/wait_note.h"
+#include "base/wakeup.h"
 #include "cluster/calls/direct_calls.h"
+#include "cluster/calls/replaced_calls.h"
 #include "cluster/locks/hidden_tables.h"
 #include "cluster/locks/holders.h"
 #include "cluster/locks/notes.h"
 #include "cluster/members/members.h"
-#include "cluster/calls/replaced_calls.h"
 #include "cluster/messenger/messenger.h"
+#include "cluster/waker/waker.h"
 #include "definitions/indexes/index_change.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_failure.h"
@@ -30,11 +32,11 @@
 #include "definitions/sequences/sequence_draw.h"
 #include "definitions/statistics/schedule.h"
 #include "definitions/statistics/statistics_worker.h"
+#include "definitions/tables/ddl_track.h"
 #include "definitions/write_gate/write_gate.h"
 #include "hooks.h"
 #include "large_objects/takeover.h"
 #include "member_worker.h"
-#include "definitions/tables/ddl_track.h"
 #include "read/deparse.h"
 #include "read/joins/key_filter.h"
 #include "read/locking/row_list.h"
@@ -43,14 +45,16 @@
 #include "remote/connections/deadlock.h"
 #include "remote/connections/fence.h"
 #include "remote/connections/prepared.h"
+#include "remote/connections/quota.h"
 #include "remote/connections/settle.h"
 #include "remote/replicas/permission.h"
 #include "remote/statements/global_transaction.h"
 #include "remote/transactions/commit_gate.h"
 #include "remote/transactions/decision_queue.h"
+#include "remote/transactions/decision_writer.h"
+#include "remote/transactions/isolation.h"
 #include "remote/transactions/silence.h"
 #include "table/dump.h"
-#include "remote/transactions/isolation.h"
 #include "table/keys/earlier_key.h"
 #include "table/table_shape.h"
 #include "topology/closure.h"
@@ -75,7 +79,10 @@ _PG_init(void)
 	kluster_define_replica_settings();
 	/* Before the first background worker is registered, because it makes room for them. */
 	kluster_holders_init();
+	kluster_wakeup_init();
 	kluster_topology_init();
+	kluster_waker_init();
+	kluster_quota_init();
 	kluster_closure_init();
 	kluster_freshness_init();
 	kluster_fence_init();
@@ -87,6 +94,7 @@ _PG_init(void)
 	kluster_responder_call_init();
 	kluster_gate_init();
 	kluster_decision_queue_init();
+	kluster_decision_writer_init();
 	kluster_silence_init();
 	kluster_messenger_init();
 	kluster_ddl_shared_init();

@@ -56,9 +56,10 @@ kluster_define_ddl_settings(void)
 							"Time that DDL waits until other compute nodes have applied it.", NULL,
 							&kluster_ddl_follow_timeout, 10000, 0, 3600000, PGC_USERSET, GUC_UNIT_MS, NULL,
 							NULL, NULL);
-	DefineCustomIntVariable("kluster.ddl_poll_interval", "Time between two checks of the DDL log.", NULL,
-							&kluster_ddl_poll_interval, 50, 5, 60000, PGC_SIGHUP, GUC_UNIT_MS, NULL, NULL,
-							NULL);
+	DefineCustomIntVariable("kluster.ddl_poll_interval",
+							"Time between two checks for DDL and locks while this compute node is not woken.",
+							NULL, &kluster_ddl_poll_interval, 50, 5, 60000, PGC_SIGHUP, GUC_UNIT_MS, NULL,
+							NULL, NULL);
 	DefineCustomIntVariable("kluster.admission_timeout",
 							"Time that a client waits until this compute node has applied the DDL log.", NULL,
 							&kluster_admission_timeout, 30, 0, 3600, PGC_SIGHUP, GUC_UNIT_S, NULL, NULL,

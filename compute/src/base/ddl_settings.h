@@ -31,7 +31,7 @@ extern int kluster_ddl_lock_timeout;
 /* In ms; how long a schema change waits until the other compute nodes have applied it. */
 extern int kluster_ddl_follow_timeout;
 
-/* In ms; interval between checks of the definitions log. */
+/* In ms; between checks of the metadata server while this compute node is not woken (wakeup.h). */
 extern int kluster_ddl_poll_interval;
 
 /* In seconds; how long a new client waits while this compute node applies the definitions log. */

@@ -6,9 +6,11 @@
 #include "access/xact.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
+#include "postmaster/interrupt.h"
 #include "storage/ipc.h"
 #include "storage/lock.h"
 #include "utils/guc.h"
+#include "utils/memutils.h"
 
 #include "base/assertion.h"
 #include "base/compat.h"
@@ -109,4 +111,27 @@ kluster_connect_worker(const char *database)
 	before_shmem_exit(release_session_locks, (Datum) 0);
 	for (size_t i = 0; i < lengthof(settings); i++)
 		SetConfigOption(settings[i][0], settings[i][1], PGC_SUSET, PGC_S_OVERRIDE);
+}
+
+void
+kluster_begin_round(MemoryContext context)
+{
+	MemoryContextSwitchTo(context);
+	MemoryContextReset(context);
+	CHECK_FOR_INTERRUPTS();
+	if (ConfigReloadPending)
+	{
+		ConfigReloadPending = false;
+		ProcessConfigFile(PGC_SIGHUP);
+	}
+}
+
+void
+kluster_log_once(const char *effect, const char *cause)
+{
+	static char last[256] = "";
+
+	if (strncmp(last, cause, sizeof(last) - 1) != 0)
+		ereport(LOG, (errmsg_internal("%s: %s", effect, cause)));
+	strlcpy(last, cause, sizeof(last));
 }

@@ -37,4 +37,10 @@ extern void kluster_register_worker(const char *function, const char *what);
  */
 extern void kluster_connect_worker(const char *database);
 
+/* For a process that works in rounds: handles signals, and makes `context` empty and current. */
+extern void kluster_begin_round(MemoryContext context);
+
+/* Logs why a round has failed, unless the last failure had the same cause. */
+extern void kluster_log_once(const char *effect, const char *cause);
+
 #endif

@@ -3,8 +3,6 @@
  */
 #include "postgres.h"
 
-#include <time.h>
-
 #include "common/hashfn.h"
 #include "port/atomics.h"
 #include "storage/shmem.h"
@@ -83,16 +81,6 @@ void
 kluster_freshness_init(void)
 {
 	kluster_share(sizeof(Shared), NULL, begin);
-}
-
-int64
-kluster_clock(void)
-{
-	struct timespec now;
-
-	/* Unlike CLOCK_MONOTONIC, it goes on while the machine is suspended. */
-	(void) clock_gettime(CLOCK_BOOTTIME, &now);
-	return now.tv_sec * KLUSTER_SECOND + now.tv_nsec / 1000 + 1;
 }
 
 static int64

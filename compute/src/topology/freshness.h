@@ -9,10 +9,8 @@
 
 #include "postgres.h"
 
+#include "base/clock.h"
 #include "topology/topology.h"
-
-#define KLUSTER_MILLISECOND INT64CONST(1000)
-#define KLUSTER_SECOND INT64CONST(1000000)
 
 typedef enum KlusterReplicaState
 {
@@ -29,9 +27,6 @@ typedef struct KlusterFreshness
 	int64 as_of; /* it has everything that the primary had committed at this time; 0: not known */
 	int64 answered_at;
 } KlusterFreshness;
-
-/* In µs, and the same in all processes of this machine. It never goes back, and is never 0. */
-extern int64 kluster_clock(void);
 
 /* `version`: of the topology. What was measured with another one does not count. */
 extern KlusterFreshness kluster_freshness(uint32 node, uint64 version);

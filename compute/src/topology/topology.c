@@ -24,6 +24,7 @@
 #include "utils/timestamp.h"
 
 #include "base/shared_memory.h"
+#include "base/wakeup.h"
 #include "topology/topology.h"
 #include "topology/topology_json.h"
 #include "topology/topology_shared.h"
@@ -78,7 +79,6 @@ void
 kluster_topology_init(void)
 {
 	kluster_share(sizeof(SharedTopology), "kluster_topology", begin);
-	kluster_register_topology_worker();
 }
 
 void
@@ -118,6 +118,7 @@ kluster_publish_topology(const char *document, Size length, uint64 generation, K
 	}
 	LWLockRelease(shared->lock);
 	ConditionVariableBroadcast(&shared->changed);
+	kluster_wake(KLUSTER_ALL_TOPICS);
 	wake_everybody();
 }
 

@@ -18,6 +18,4 @@ kluster_publish_topology(const char *document, Size length, uint64 generation, K
 /* Call it after the start of the server, when the stored topology was published or there is none. */
 extern void kluster_note_topology_loaded(void);
 
-extern void kluster_register_topology_worker(void);
-
 #endif

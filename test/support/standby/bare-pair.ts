@@ -141,6 +141,7 @@ export class BarePair {
         definitions: () => ({
           lastToken: () => Promise.resolve(null),
           awaitReaders: () => Promise.resolve(),
+          announce: () => Promise.resolve(),
           async apply(session, transactions) {
             for (const { position } of transactions)
               await session.execute('INSERT INTO applied (entry) VALUES (?)', [position.entry]);

@@ -9,6 +9,7 @@
 #include "activity/sessions/envelope.h"
 #include "activity/sessions/peers.h"
 #include "base/quote.h"
+#include "base/wakeup.h"
 #include "cluster/deadlocks/session_waits.h"
 #include "cluster/lease/exchange.h"
 #include "cluster/members/members.h"
@@ -260,6 +261,7 @@ kluster_ask_peers(KlusterPeers *peers, List *addressees, const KlusterQuestion *
 	keys = kluster_new_key_pair();
 	memcpy(&token, keys.shown, sizeof(token));
 	send_question(peers, awaited, question, token, &keys);
+	kluster_wake_peers();
 	while (awaited != NIL && peers->metadata->failure == NULL &&
 		   TimestampDifferenceExceeds(GetCurrentTimestamp(), peers->until, LAST_MILLISECONDS))
 	{

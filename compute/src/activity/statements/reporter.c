@@ -185,18 +185,6 @@ run_round(uint64 request)
 	keep_up();
 }
 
-/* The same error is logged only once. */
-static void
-log_failure(void)
-{
-	static char last[256] = "";
-	const ErrorData *failure = CopyErrorData();
-
-	if (strncmp(last, failure->message, sizeof(last) - 1) != 0)
-		ereport(LOG, (errmsg("the statistics of statements are not stored yet: %s", failure->message)));
-	strlcpy(last, failure->message, sizeof(last));
-}
-
 static void
 run_safely(MemoryContext context, int patience)
 {
@@ -222,7 +210,7 @@ run_safely(MemoryContext context, int patience)
 	PG_CATCH();
 	{
 		MemoryContextSwitchTo(context);
-		log_failure();
+		kluster_log_once("the statistics of statements are not stored yet", CopyErrorData()->message);
 		kluster_dismiss_error(held);
 		kluster_drop(connection);
 		AbortCurrentTransaction();

@@ -15,6 +15,7 @@
 
 #include "base/compat.h"
 #include "base/wait_note.h"
+#include "base/wakeup.h"
 #include "cluster/advisory/advisory.h"
 #include "cluster/advisory/advisory_holders.h"
 #include "cluster/advisory/advisory_store.h"
@@ -22,8 +23,8 @@
 #include "cluster/lease/lease.h"
 #include "remote/connections/deadlock.h"
 
-/* In ms; the pause between two looks at a lock of another compute node doubles up to this. */
-#define LONGEST_PAUSE_MILLISECONDS 32
+/* In ms; between two checks whether a waiting session is the victim of a deadlock. */
+#define TICK_MILLISECONDS 50
 
 /* A lock that this session has or is claiming. */
 typedef struct Held
@@ -135,17 +136,19 @@ follow_lock(const KlusterAdvisoryLock *lock)
 		give_back(add_if_released(NIL, entry));
 }
 
-static void
-pause_for(const KlusterClaim *claim, long milliseconds, int64 begun)
+/* Returns whether the claim should be checked again. */
+static bool
+pause_for(const KlusterClaim *claim, KlusterPeerWait *wait, int64 begun)
 {
+	long milliseconds = TICK_MILLISECONDS;
+	bool is_due;
+
 	if (LockTimeout > 0)
 		milliseconds = Min(milliseconds, begun + LockTimeout - kluster_lease_clock());
 	if (milliseconds <= 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_LOCK_NOT_AVAILABLE), errmsg("canceling statement due to lock timeout")));
-	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, milliseconds,
-					 PG_WAIT_LOCK | LOCKTAG_ADVISORY);
-	ResetLatch(MyLatch);
+	is_due = kluster_await_peers(wait, milliseconds, PG_WAIT_LOCK | LOCKTAG_ADVISORY);
 	CHECK_FOR_INTERRUPTS();
 	kluster_check_advisory_locks();
 	if (kluster_is_deadlock_victim(claim->asked_at))
@@ -153,6 +156,7 @@ pause_for(const KlusterClaim *claim, long milliseconds, int64 begun)
 				(errcode(ERRCODE_T_R_DEADLOCK_DETECTED), errmsg("deadlock detected"),
 				 errdetail("Process %d waits for an advisory lock of another compute node.", MyProcPid),
 				 errhint("Run the transaction again.")));
+	return is_due;
 }
 
 /* Either this session sees the new compute node, or the messenger sees the lock and writes its row. */
@@ -201,14 +205,18 @@ claim_in_cluster(const KlusterAdvisoryLock *lock, bool waits, int64 begun)
 	MemoryContext context =
 		AllocSetContextCreate(CurrentMemoryContext, "kluster claim", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext caller = MemoryContextSwitchTo(context);
+	KlusterPeerWait wait = kluster_begin_peer_wait();
 	bool is_granted = claim_once(&claim);
 
-	for (long pause = 1; !is_granted && waits; pause = Min(2 * pause, LONGEST_PAUSE_MILLISECONDS))
+	/* The others announce released locks only while they know of a waiting claim. */
+	if (!is_granted && waits)
+		kluster_wake(KLUSTER_ON_CLAIMS | KLUSTER_ON_ANNOUNCEMENT);
+	while (!is_granted && waits)
 	{
 		MemoryContextReset(context);
 		kluster_note_wait(KLUSTER_FOR_CLAIM, 0, NULL);
-		pause_for(&claim, pause, begun);
-		is_granted = (kluster_needs_no_lease() || kluster_is_claim_due(&claim)) && claim_once(&claim);
+		is_granted = pause_for(&claim, &wait, begun) &&
+					 (kluster_needs_no_lease() || kluster_is_claim_due(&claim)) && claim_once(&claim);
 	}
 	kluster_end_wait();
 	MemoryContextSwitchTo(caller);

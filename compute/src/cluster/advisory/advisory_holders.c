@@ -10,6 +10,7 @@
 #include "storage/ipc.h"
 
 #include "base/shared_memory.h"
+#include "base/wakeup.h"
 #include "cluster/advisory/advisory_holders.h"
 #include "cluster/lease/lease.h"
 
@@ -81,7 +82,7 @@ void
 kluster_ask_for_sweep(void)
 {
 	holders[kluster_own_slot()].asked++;
-	kluster_wake_messenger();
+	kluster_wake(KLUSTER_ON_MESSENGER);
 }
 
 bool
@@ -137,7 +138,7 @@ kluster_are_advisory_locks_published(void)
 {
 	if (kluster_lease_left() > 0 && kluster_unclaimed_holders() == NIL)
 		return true;
-	kluster_wake_messenger();
+	kluster_wake(KLUSTER_ON_MESSENGER);
 	return false;
 }
 

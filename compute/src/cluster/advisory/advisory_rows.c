@@ -6,6 +6,7 @@
 #include "lib/stringinfo.h"
 #include "utils/hsearch.h"
 
+#include "base/wakeup.h"
 #include "cluster/advisory/advisory_holders.h"
 #include "cluster/advisory/advisory_rows.h"
 #include "cluster/advisory/advisory_store.h"
@@ -126,6 +127,8 @@ kluster_sweep_advisory_locks(void)
 	execute_for("DELETE FROM kluster_advisory_locks WHERE (cluster_id, " KLUSTER_LOCK_KEY
 				", comp_id, token) IN (",
 				stale, ", ", ")");
+	if (stale != NIL)
+		kluster_wake(KLUSTER_ON_PEERS | KLUSTER_ON_ANNOUNCEMENT);
 }
 
 void

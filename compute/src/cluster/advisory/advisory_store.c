@@ -6,6 +6,7 @@
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
 
+#include "base/wakeup.h"
 #include "cluster/advisory/advisory_store.h"
 #include "cluster/lease/exchange.h"
 #include "cluster/lease/lease.h"
@@ -104,5 +105,7 @@ kluster_delete_claims(const char *database, List *locks)
 	for (int i = 0; i < list_length(locks); i += KEYS_AT_ONCE)
 		if (!delete_some(database, locks, i))
 			return false;
+	if (kluster_is_raised(KLUSTER_ON_CLAIMS, kluster_clock() - KLUSTER_TOPIC_LASTS))
+		kluster_wake(KLUSTER_ON_PEERS | KLUSTER_ON_ANNOUNCEMENT);
 	return true;
 }

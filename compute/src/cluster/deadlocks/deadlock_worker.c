@@ -13,6 +13,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "base/clock.h"
 #include "base/worker.h"
 #include "cluster/deadlocks/session_waits.h"
 #include "remote/connections/deadlock.h"
@@ -34,18 +35,31 @@
 /* In ms; how old the waits of other compute nodes may be, and how long a suspicion waits for newer ones. */
 #define PATIENCE_MILLISECONDS 3000
 
+/* In ms. A spare instance of an application can wait for its advisory lock for months. After this time without a new wait ... */
+#define SETTLED_MILLISECONDS 5000
+
+/* ... the pause is longer. */
+#define SETTLED_PAUSE_MILLISECONDS 1500
+
 extern PGDLLEXPORT void kluster_deadlock_worker_main(Datum argument);
 
 /* The victims of the first reading, and when it has ended. */
 static List *suspects = NIL;
 static TimestampTz suspected_at = 0;
 
+static int64 changed_at = 0;
+
 static List *
 read_victims(KlusterWaitGraph *graph, TimestampTz since, KlusterSessionWaits *waits)
 {
+	static uint32 digest = 0;
 	bool may_lead_to_shards;
 
 	*waits = kluster_read_session_waits(graph, since);
+	if (waits->digest != digest || suspects != NIL ||
+		kluster_has_waited_on_shards(2 * KLUSTER_LOOK_MILLISECONDS))
+		changed_at = kluster_clock();
+	digest = waits->digest;
 	may_lead_to_shards = waits->has_waits && waits->has_transactions;
 	if (may_lead_to_shards || kluster_has_waited_on_shards(2 * KLUSTER_LOOK_MILLISECONDS))
 		kluster_read_lock_waits(graph, may_lead_to_shards);
@@ -102,6 +116,14 @@ search(void)
 	return Min(Max(pause, PAUSE_MILLISECONDS), LONGEST_PAUSE_MILLISECONDS);
 }
 
+static bool
+can_skip_search(int64 searched_at)
+{
+	return kluster_age(changed_at) > SETTLED_MILLISECONDS &&
+		   kluster_age(searched_at) < SETTLED_PAUSE_MILLISECONDS &&
+		   !kluster_has_waited_on_shards(2 * KLUSTER_LOOK_MILLISECONDS);
+}
+
 static void
 resign(int code, Datum argument)
 {
@@ -114,12 +136,14 @@ kluster_deadlock_worker_main(Datum argument)
 {
 	MemoryContext context =
 		AllocSetContextCreate(TopMemoryContext, "kluster deadlocks", ALLOCSET_DEFAULT_SIZES);
+	int64 searched_at = 0;
 
 	pqsignal(SIGTERM, die);
 	BackgroundWorkerUnblockSignals();
 	if (kluster_set_deadlock_worker(true))
 		return;
 	before_shmem_exit(resign, (Datum) 0);
+	changed_at = kluster_clock();
 	kluster_connect_worker(KLUSTER_HOME_DATABASE);
 	/* The other shards must not wait for the failover of one. */
 	SetConfigOption("kluster.failover_timeout", "0", PGC_SUSET, PGC_S_OVERRIDE);
@@ -128,8 +152,11 @@ kluster_deadlock_worker_main(Datum argument)
 		long pause = PAUSE_MILLISECONDS;
 
 		MemoryContextSwitchTo(context);
-		if (kluster_has_somebody_waited(2 * KLUSTER_LOOK_MILLISECONDS))
+		if (kluster_has_somebody_waited(2 * KLUSTER_LOOK_MILLISECONDS) && !can_skip_search(searched_at))
+		{
+			searched_at = kluster_clock();
 			pause = search();
+		}
 		kluster_free_old_topologies();
 		MemoryContextReset(context);
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, pause, PG_WAIT_EXTENSION);

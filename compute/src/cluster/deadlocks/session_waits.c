@@ -3,11 +3,13 @@
  */
 #include "postgres.h"
 
+#include "common/hashfn.h"
 #include "miscadmin.h"
 #include "utils/hsearch.h"
 #include "utils/timestamp.h"
 
 #include "base/shared_memory.h"
+#include "base/wakeup.h"
 #include "cluster/advisory/advisory_store.h"
 #include "cluster/deadlocks/local_waits.h"
 #include "cluster/deadlocks/session_waits.h"
@@ -19,11 +21,11 @@
 #include "remote/transactions/lock_waits.h"
 #include "topology/topology.h"
 
-/* Older rows are those of detectors that have ended. */
-#define IS_RECENT "seen > NOW(3) - INTERVAL 3 SECOND"
-
 #define IS_LONG_CLAIM \
 	"w.cluster_id = @cluster AND w.is_granted = 0 AND w.asked_at < NOW(6) - INTERVAL 500000 MICROSECOND"
+
+/* In ms; the detector goes on for up to this time after the last wait of other nodes. */
+#define RECHECK_MILLISECONDS 3000
 
 /* What one compute node has seen. The texts are pairs of words, each word followed by a blank. */
 typedef struct Report
@@ -81,25 +83,40 @@ has_questions(void)
 	return found;
 }
 
+static KlusterWaitNews
+read_news(void)
+{
+	const KlusterRow *row = linitial(kluster_exchange(
+		psprintf("SELECT EXISTS (" KLUSTER_RECENT_WAITS
+				 ") OR EXISTS (SELECT 1 FROM kluster_advisory_locks w WHERE " IS_LONG_CLAIM "), %s",
+				 has_questions() ? "EXISTS (" KLUSTER_OPEN_QUESTIONS ")" : "FALSE")));
+
+	return (KlusterWaitNews){kluster_number_in(row, 0) != 0, kluster_number_in(row, 1) != 0};
+}
+
 KlusterWaitNews
 kluster_wait_news(void)
 {
-	const KlusterRow *row;
+	static KlusterWaitNews last;
+	static int64 read_at = 0;
+	int64 now = kluster_clock();
+	bool is_due;
 
 	if (kluster_topology_if_set() == NULL)
 		return (KlusterWaitNews){0};
 	if (!has_others())
 		return (KlusterWaitNews){.may_be_deadlocked =
 									 kluster_has_local_waits() && own_transactions()[0] != '\0'};
-	row = linitial(kluster_exchange(psprintf(
-		"SELECT EXISTS (SELECT 1 FROM kluster_waits WHERE cluster_id = @cluster AND waits <> '' AND " IS_RECENT
-		")"
-		" OR EXISTS (SELECT 1 FROM kluster_advisory_locks w WHERE " IS_LONG_CLAIM "), %s",
-		has_questions() ? "EXISTS (SELECT 1 FROM " KLUSTER_QUESTIONS
-						  " WHERE cluster_id = @cluster AND comp_id = @node AND " KLUSTER_IS_OPEN_QUESTION ")"
-						: "FALSE")));
-	return (KlusterWaitNews){.may_be_deadlocked = kluster_has_local_waits() || kluster_number_in(row, 0) != 0,
-							 .is_asked = kluster_number_in(row, 1) != 0};
+	/* A claim becomes a long one without any change. */
+	is_due = last.may_be_deadlocked
+				 ? kluster_age(read_at) >= RECHECK_MILLISECONDS
+				 : kluster_is_raised(KLUSTER_ON_WAITS | KLUSTER_ON_CLAIMS, now - KLUSTER_TOPIC_LASTS);
+	if (is_due || last.is_asked || kluster_is_raised(KLUSTER_ON_QUESTIONS, read_at))
+	{
+		last = read_news();
+		read_at = now;
+	}
+	return (KlusterWaitNews){last.may_be_deadlocked || kluster_has_local_waits(), last.is_asked};
 }
 
 /* A holder of table locks counts as the session for which it holds them. */
@@ -159,7 +176,7 @@ exchange_reports(void *argument)
 		"INSERT INTO kluster_waits (cluster_id, comp_id, waits, transactions, seen) VALUES (@cluster, @node, '%s', '%s', NOW(3))"
 		" ON DUPLICATE KEY UPDATE waits = VALUES(waits), transactions = VALUES(transactions), seen = VALUES(seen);"
 		" SELECT comp_id, waits, transactions, seen > NOW(3) - INTERVAL %ld MICROSECOND FROM kluster_waits"
-		" WHERE cluster_id = @cluster AND comp_id <> @node AND " IS_RECENT,
+		" WHERE cluster_id = @cluster AND comp_id <> @node AND " KLUSTER_IS_RECENT_WAIT,
 		own->waits, own->transactions, (long) (GetCurrentTimestamp() - reading->since)));
 	ListCell *cell;
 
@@ -175,6 +192,9 @@ exchange_reports(void *argument)
 			reading->found.is_complete = false;
 	}
 	reading->claims = read_claims();
+	/* Their detectors must report too. */
+	if (own->waits[0] != '\0' && !kluster_is_raised(KLUSTER_ON_WAITS, kluster_clock() - KLUSTER_TOPIC_LASTS))
+		kluster_wake_peers();
 }
 
 /* Takes the next pair from the text; false at its end. */
@@ -230,6 +250,8 @@ add_waits(KlusterWaitGraph *graph, Reading *reading, uint64 place, char *text)
 	while (next_pair(&text, &waiter, &holder))
 	{
 		reading->found.has_waits = true;
+		reading->found.digest +=
+			hash_combine(string_hash(waiter, KLUSTER_XID_ROOM), string_hash(holder, KLUSTER_XID_ROOM));
 		if (is_reported(reading, waiter) && strcmp(waiter, holder) != 0)
 			kluster_add_wait(graph, place, name_in_graph(reading, waiter), name_in_graph(reading, holder));
 	}

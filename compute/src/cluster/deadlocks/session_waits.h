@@ -20,11 +20,22 @@ typedef struct KlusterSessionWaits
 	bool has_waits;		   /* on any compute node */
 	bool has_transactions; /* a cycle may lead through the shards */
 	bool is_complete;	   /* no wait was left out because it was not seen recently enough */
+	uint32 digest;		   /* of who waits for whom */
 } KlusterSessionWaits;
 
 /* The questions of compute nodes about sessions (activity/sessions/peers.h), and those whose askers still wait. */
 #define KLUSTER_QUESTIONS "kluster_questions"
 #define KLUSTER_IS_OPEN_QUESTION "NOT is_taken AND asked_at > NOW(3) - INTERVAL 2 SECOND"
+
+/* Older rows are those of detectors that have ended. */
+#define KLUSTER_IS_RECENT_WAIT "seen > NOW(3) - INTERVAL 3 SECOND"
+
+/* Queries for exchange.h. */
+#define KLUSTER_RECENT_WAITS \
+	"SELECT 1 FROM kluster_waits WHERE cluster_id = @cluster AND waits <> '' AND " KLUSTER_IS_RECENT_WAIT
+#define KLUSTER_OPEN_QUESTIONS         \
+	"SELECT 1 FROM " KLUSTER_QUESTIONS \
+	" WHERE cluster_id = @cluster AND comp_id = @node AND " KLUSTER_IS_OPEN_QUESTION
 
 typedef struct KlusterWaitNews
 {
@@ -32,7 +43,7 @@ typedef struct KlusterWaitNews
 	bool is_asked;			/* its responder should */
 } KlusterWaitNews;
 
-/* For the messenger. One round trip, and none on the only compute node. */
+/* For the messenger. A round trip only while somebody waits or asks. */
 extern KlusterWaitNews kluster_wait_news(void);
 
 /* Adds the waits that were seen after `since` to the graph. For a background worker outside of transactions. */

@@ -15,9 +15,6 @@
 #include "remote/statements/contention.h"
 #include "topology/topology.h"
 
-/* It is closed after each error, which would end the locks that DDL has on the first connection. */
-#define EXCHANGE_CONNECTION 9
-
 /* In µs, between attempts. */
 #define PAUSE_MICROSECONDS 100000L
 
@@ -71,10 +68,16 @@ read_rows(KlusterConnection *connection, const char *sql)
 	return rows;
 }
 
+KlusterConnection *
+kluster_exchange_connection(void)
+{
+	return kluster_reach(KLUSTER_METADATA, KLUSTER_EXCHANGE_CONNECTION);
+}
+
 List *
 kluster_exchange(const char *sql)
 {
-	KlusterConnection *connection = kluster_reach(KLUSTER_METADATA, EXCHANGE_CONNECTION);
+	KlusterConnection *connection = kluster_exchange_connection();
 	List *volatile rows = NIL;
 
 	PG_TRY();
@@ -88,7 +91,15 @@ kluster_exchange(const char *sql)
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
+	kluster_rest(connection);
 	return rows;
+}
+
+uint64
+kluster_exchange_count(const char *sql)
+{
+	(void) kluster_exchange(sql);
+	return kluster_cached_connection(KLUSTER_METADATA, KLUSTER_EXCHANGE_CONNECTION)->affected;
 }
 
 typedef struct Question
@@ -117,7 +128,7 @@ kluster_insist_on_exchange(const char *sql)
 static bool
 try_once(const char *sql, TimestampTz until)
 {
-	KlusterConnection *connection = kluster_cached_connection(KLUSTER_METADATA, EXCHANGE_CONNECTION);
+	KlusterConnection *connection = kluster_cached_connection(KLUSTER_METADATA, KLUSTER_EXCHANGE_CONNECTION);
 	uint32 held = InterruptHoldoffCount;
 	MemoryContext caller = CurrentMemoryContext;
 	volatile bool done = false;
@@ -139,6 +150,7 @@ try_once(const char *sql, TimestampTz until)
 	connection->patience = 0;
 	if (!done)
 		kluster_drop(connection);
+	kluster_rest(connection);
 	return done;
 }
 

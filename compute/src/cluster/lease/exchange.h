@@ -12,6 +12,11 @@
 
 #include "nodes/pg_list.h"
 
+#include "remote/connection.h"
+
+/* It is closed after each error, which would end the locks that DDL has on the first connection. */
+#define KLUSTER_EXCHANGE_CONNECTION 9
+
 /* Takes a turn, until the end of the MySQL transaction. Its argument is the id of the turn. */
 #define KLUSTER_TAKE_TURN \
 	"INSERT INTO kluster_turns (cluster_id, id) VALUES (@cluster, %u) ON DUPLICATE KEY UPDATE newest = newest; "
@@ -29,11 +34,16 @@ typedef struct KlusterRow
 	unsigned long *lengths;
 } KlusterRow;
 
+extern KlusterConnection *kluster_exchange_connection(void);
+
 /* Executes statements once, and returns the rows (KlusterRow) of the last one, which alone may have some. */
 extern List *kluster_exchange(const char *sql);
 
 /* The same for statements that can be repeated: this is done during a failover (contention.h). */
 extern List *kluster_insist_on_exchange(const char *sql);
+
+/* Executes a change once, and returns the number of rows that it has matched. */
+extern uint64 kluster_exchange_count(const char *sql);
 
 /* Executes statements that can be repeated, without raising an error; false if they have not succeeded within this time. */
 extern bool kluster_try_exchange(const char *sql, int milliseconds);

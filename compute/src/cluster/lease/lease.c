@@ -3,8 +3,6 @@
  */
 #include "postgres.h"
 
-#include <time.h>
-
 #include "miscadmin.h"
 #include "pgstat.h"
 #include "port/atomics.h"
@@ -15,6 +13,7 @@
 
 #include "base/settings.h"
 #include "base/shared_memory.h"
+#include "base/wakeup.h"
 #include "cluster/lease/lease.h"
 #include "cluster/members/members.h"
 #include "topology/topology.h"
@@ -31,7 +30,6 @@ typedef struct Lease
 typedef struct Shared
 {
 	pg_atomic_uint64 token;
-	Latch *volatile messenger;
 	slock_t mutex;
 	Lease lease;
 } Shared;
@@ -50,7 +48,6 @@ begin(void)
 		return;
 	/* Rows from before a restart may still exist. */
 	pg_atomic_init_u64(&shared->token, (uint64) GetCurrentTimestamp());
-	shared->messenger = NULL;
 	SpinLockInit(&shared->mutex);
 	shared->lease = (Lease){.term = 1};
 }
@@ -67,25 +64,13 @@ kluster_lease_init(void)
 int64
 kluster_lease_clock(void)
 {
-	struct timespec now;
-
-	(void) clock_gettime(CLOCK_BOOTTIME, &now);
-	return (int64) now.tv_sec * 1000 + now.tv_nsec / 1000000;
+	return kluster_clock() / KLUSTER_MILLISECOND;
 }
 
 uint64
 kluster_new_token(void)
 {
 	return pg_atomic_add_fetch_u64(&shared->token, 1);
-}
-
-void
-kluster_wake_messenger(void)
-{
-	Latch *latch = shared->messenger;
-
-	if (latch != NULL)
-		SetLatch(latch);
 }
 
 static Lease
@@ -128,7 +113,7 @@ kluster_await_lease(void)
 	Lease lease = current_lease();
 
 	if (lease.end <= kluster_lease_clock())
-		kluster_wake_messenger();
+		kluster_wake(KLUSTER_ON_MESSENGER);
 	for (; lease.end <= kluster_lease_clock(); lease = current_lease())
 	{
 		if (kluster_needs_no_lease())
@@ -154,12 +139,6 @@ kluster_is_term_over(uint64 term)
 	Lease lease = current_lease();
 
 	return lease.term != term || (lease.end != 0 && lease.end <= kluster_lease_clock());
-}
-
-void
-kluster_set_messenger(Latch *latch)
-{
-	shared->messenger = latch;
 }
 
 static void

@@ -17,6 +17,9 @@
 /* kluster.advisory_lock_lease, in seconds. */
 extern int kluster_lease_seconds;
 
+/* While no session relies on the lease. */
+#define KLUSTER_RENEWALS_PER_LEASE 5
+
 /* Requests shared memory and defines the parameter; called once when the module is loaded. */
 extern void kluster_lease_init(void);
 
@@ -25,9 +28,6 @@ extern int64 kluster_lease_clock(void);
 
 /* A number for a row of this compute node. It is higher than all earlier ones. */
 extern uint64 kluster_new_token(void);
-
-/* Lets the messenger do its work at once. */
-extern void kluster_wake_messenger(void);
 
 /* In ms; 0: there is no lease. */
 extern int64 kluster_lease_left(void);
@@ -42,9 +42,6 @@ extern uint64 kluster_await_lease(void);
 
 /* Has this term ended? The one in which a compute node is alone has no lease, and goes on with the first. */
 extern bool kluster_is_term_over(uint64 term);
-
-/* For the messenger: how it is woken; NULL: it ends. */
-extern void kluster_set_messenger(Latch *latch);
 
 /* For the messenger: a renewal that was sent at this time of the clock has succeeded. */
 extern void kluster_extend_lease(int64 sent_at, int seconds);

@@ -5,20 +5,20 @@
 
 #include "miscadmin.h"
 #include "pgstat.h"
-#include "storage/latch.h"
+
 #include "storage/lock.h"
 #include "storage/proc.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
 #include "base/wait_note.h"
+#include "base/wakeup.h"
 #include "cluster/locks/answers.h"
 #include "cluster/members/members.h"
 #include "topology/topology.h"
 
-/* In ms. An answer usually comes at once, while writers wait. So the pause grows with the time that has passed. */
-#define LONGEST_PAUSE 50
-#define PAUSE_DIVISOR 20
+/* In ms; between two checks of the time-outs. */
+#define TICK 20
 
 /* In ms; until then the wait is for the round trip, and not for a lock. Neither lock_timeout nor the statistics count it. */
 #define ROUND_TRIP 100
@@ -49,15 +49,14 @@ kluster_first_node(void)
 	return own;
 }
 
-static void
-pause_after(TimestampTz since)
+/* Returns whether the answers should be read again. */
+static bool
+pause_after(KlusterPeerWait *wait, TimestampTz since)
 {
-	long waited = TimestampDifferenceMilliseconds(since, GetCurrentTimestamp());
-
-	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
-					 Min(1 + waited / PAUSE_DIVISOR, LONGEST_PAUSE),
-					 waited < ROUND_TRIP ? PG_WAIT_EXTENSION : PG_WAIT_LOCK | LOCKTAG_RELATION);
-	ResetLatch(MyLatch);
+	return kluster_await_peers(wait, TICK,
+							   TimestampDifferenceExceeds(since, GetCurrentTimestamp(), ROUND_TRIP)
+								   ? PG_WAIT_LOCK | LOCKTAG_RELATION
+								   : PG_WAIT_EXTENSION);
 }
 
 static const KlusterAnswer *
@@ -144,9 +143,11 @@ kluster_await_answers(const KlusterLocker *locker, uint32 only, TimestampTz sinc
 	MemoryContext round =
 		AllocSetContextCreate(CurrentMemoryContext, "kluster answers", ALLOCSET_SMALL_SIZES);
 	MemoryContext caller = MemoryContextSwitchTo(round);
+	KlusterPeerWait wait = kluster_begin_peer_wait();
+	bool is_due = true;
 
 	/* Like every wait for a lock, it ends with a cancel, a time-out or a deadlock. */
-	while (!kluster_is_alone() && !has_answers(&waiting))
+	while (!kluster_is_alone() && !(is_due && has_answers(&waiting)))
 	{
 		if (LockTimeout > 0 &&
 			TimestampDifferenceExceeds(since, GetCurrentTimestamp(),
@@ -156,7 +157,7 @@ kluster_await_answers(const KlusterLocker *locker, uint32 only, TimestampTz sinc
 		MemoryContextReset(round);
 		if (TimestampDifferenceExceeds(since, GetCurrentTimestamp(), ROUND_TRIP))
 			kluster_note_wait(KLUSTER_FOR_ANSWERS, 0, relation);
-		pause_after(since);
+		is_due = pause_after(&wait, since);
 		CHECK_FOR_INTERRUPTS();
 	}
 	kluster_end_wait();
@@ -186,8 +187,10 @@ void
 kluster_await_release(uint64 token, TimestampTz until)
 {
 	TimestampTz since = GetCurrentTimestamp();
+	KlusterPeerWait wait = kluster_begin_peer_wait();
+	bool is_due = true;
 
 	while (!kluster_is_alone() && !QueryCancelPending && !ProcDiePending && GetCurrentTimestamp() < until &&
-		   is_still_held(token))
-		pause_after(since);
+		   (!is_due || is_still_held(token)))
+		is_due = pause_after(&wait, since);
 }

@@ -15,7 +15,7 @@
 #define NAME "kluster holders"
 
 /* The background workers of PostgreSQL and of the extension that must always find a place: also the applier, which holders wait for. */
-#define OTHER_WORKERS 8
+#define OTHER_WORKERS 9
 
 static KlusterHolder *places = NULL;
 static LWLock *guard = NULL;

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "base/compat.h"
+#include "base/wakeup.h"
 #include "cluster/locks/lockers.h"
 #include "remote/statements/metadata.h"
 #include "topology/topology.h"
@@ -15,6 +16,16 @@ static char *
 row_of(uint64 token)
 {
 	return psprintf("cluster_id = %u AND token = " UINT64_FORMAT, kluster_topology()->cluster_id, token);
+}
+
+static uint64
+execute_for_all(const char *sql)
+{
+	uint64 matched = kluster_metadata_execute(sql);
+
+	if (matched > 0)
+		kluster_wake_peers();
+	return matched;
 }
 
 static char *
@@ -31,33 +42,33 @@ kluster_add_locker(const KlusterLocker *locker, bool replaces)
 {
 	char *columns = changing_columns(locker);
 
-	(void) kluster_metadata_execute(
-		psprintf("INSERT INTO %s SET cluster_id = %u, token = " UINT64_FORMAT
-				 ", comp_id = %u, pid = %d, db_name = %s, %s ON DUPLICATE KEY UPDATE %s",
-				 kluster_metadata_table(LOCKERS), kluster_topology()->cluster_id, locker->token,
-				 locker->comp_id, locker->pid, kluster_literal(locker->database), columns,
-				 replaces ? columns : "pid = pid"));
+	(void) execute_for_all(psprintf("INSERT INTO %s SET cluster_id = %u, token = " UINT64_FORMAT
+									", comp_id = %u, pid = %d, db_name = %s, %s ON DUPLICATE KEY UPDATE %s",
+									kluster_metadata_table(LOCKERS), kluster_topology()->cluster_id,
+									locker->token, locker->comp_id, locker->pid,
+									kluster_literal(locker->database), columns,
+									replaces ? columns : "pid = pid"));
 }
 
 bool
 kluster_change_locker(const KlusterLocker *locker)
 {
-	return kluster_metadata_execute(psprintf("UPDATE %s SET %s WHERE %s AND NOT abandoned",
-											 kluster_metadata_table(LOCKERS), changing_columns(locker),
-											 row_of(locker->token))) > 0;
+	return execute_for_all(psprintf("UPDATE %s SET %s WHERE %s AND NOT abandoned",
+									kluster_metadata_table(LOCKERS), changing_columns(locker),
+									row_of(locker->token))) > 0;
 }
 
 void
 kluster_abandon_locker(uint64 token)
 {
-	(void) kluster_metadata_execute(
+	(void) execute_for_all(
 		psprintf("UPDATE %s SET abandoned = 1 WHERE %s", kluster_metadata_table(LOCKERS), row_of(token)));
 }
 
 void
 kluster_remove_locker(uint64 token)
 {
-	(void) kluster_metadata_execute(
+	(void) execute_for_all(
 		psprintf("DELETE FROM %s WHERE %s", kluster_metadata_table(LOCKERS), row_of(token)));
 }
 
@@ -129,7 +140,7 @@ kluster_all_lockers(void)
 void
 kluster_answer_locker(uint64 token, int serial, int sqlstate)
 {
-	(void) kluster_metadata_execute(
+	(void) execute_for_all(
 		psprintf("INSERT INTO %s (cluster_id, token, comp_id, serial, `sqlstate`) VALUES (%u, " UINT64_FORMAT
 				 ", %u, %d, %d) ON DUPLICATE KEY UPDATE serial = %d, `sqlstate` = %d",
 				 kluster_metadata_table(ANSWERS), kluster_topology()->cluster_id, token,
@@ -164,6 +175,6 @@ kluster_withdraw_answers(uint64 token)
 							 : psprintf("cluster_id = %u AND NOT %s", kluster_topology()->cluster_id,
 										kluster_locker_exists("a.token"));
 
-	(void) kluster_metadata_execute(
+	(void) execute_for_all(
 		psprintf("DELETE FROM %s a WHERE comp_id = %u AND %s", table, kluster_topology()->comp_id, which));
 }

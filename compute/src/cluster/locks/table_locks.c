@@ -15,6 +15,7 @@
 #include "base/caught.h"
 #include "base/compat.h"
 #include "base/ddl_settings.h"
+#include "base/wakeup.h"
 #include "cluster/locks/answers.h"
 #include "cluster/locks/notes.h"
 #include "cluster/locks/table_locks.h"
@@ -403,7 +404,7 @@ kluster_end_locks(bool is_clean)
 	if (is_left && !is_clean)
 		kluster_fall_behind();
 	else if (is_left)
-		kluster_wake_member_worker();
+		kluster_wake(KLUSTER_ON_LOCKERS);
 	memset(&own, 0, sizeof(own));
 	MemoryContextReset(context);
 }

@@ -7,6 +7,7 @@
 #include "storage/shmem.h"
 
 #include "base/shared_memory.h"
+#include "base/wakeup.h"
 #include "cluster/members/exclusion.h"
 #include "cluster/members/members.h"
 #include "remote/statements/metadata.h"
@@ -19,6 +20,8 @@
 
 /* In seconds; a longer pause between two renewals means that the node has lost contact itself. */
 #define GAP "3"
+
+#define RENEWAL "since = IF(seen < NOW(3) - INTERVAL " GAP " SECOND, NOW(3), since), seen = NOW(3)"
 
 typedef struct Shared
 {
@@ -65,7 +68,8 @@ kluster_is_alone(void)
 static void
 set_alone(bool alone)
 {
-	(void) pg_atomic_exchange_u32(&shared->alone, alone);
+	if (pg_atomic_exchange_u32(&shared->alone, alone) != alone)
+		kluster_wake(KLUSTER_ON_MESSENGER);
 }
 
 /* Shards get higher ids than all before them. */
@@ -123,11 +127,22 @@ kluster_find_member(List *members, uint32 comp_id)
 
 /* `condition`: more of the WHERE clause. Returns whether the row has matched. */
 static bool
-change(uint32 comp_id, const char *assignments, const char *condition)
+update(uint32 comp_id, const char *assignments, const char *condition)
 {
 	return kluster_metadata_execute(psprintf("UPDATE %s SET %s WHERE cluster_id = %u AND comp_id = %u AND %s",
 											 kluster_metadata_table(MEMBERS), assignments,
 											 kluster_topology()->cluster_id, comp_id, condition)) > 0;
+}
+
+/* The same for a change that concerns the member workers. */
+static bool
+change(uint32 comp_id, const char *assignments, const char *condition)
+{
+	bool has_matched = update(comp_id, assignments, condition);
+
+	if (has_matched)
+		kluster_wake(KLUSTER_ON_MEMBERS | KLUSTER_ON_ANNOUNCEMENT);
+	return has_matched;
 }
 
 void
@@ -157,9 +172,16 @@ kluster_renew_member(void)
 {
 	(void) kluster_metadata_execute(
 		psprintf("INSERT INTO %s (cluster_id, comp_id) VALUES (%u, %u) ON DUPLICATE KEY UPDATE"
-				 " since = IF(seen < NOW(3) - INTERVAL " GAP " SECOND, NOW(3), since), seen = NOW(3)",
+				 " " RENEWAL,
 				 kluster_metadata_table(MEMBERS), kluster_topology()->cluster_id,
 				 kluster_topology()->comp_id));
+	kluster_wake_peers();
+}
+
+bool
+kluster_confirm_member(void)
+{
+	return update(kluster_topology()->comp_id, RENEWAL, "NOT excluded");
 }
 
 void

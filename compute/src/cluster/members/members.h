@@ -62,6 +62,9 @@ extern void kluster_go_on_without(uint32 comp_id);
 /* Adds or renews the row of this node. */
 extern void kluster_renew_member(void);
 
+/* Renews it only if it exists and is not excluded, and returns whether it has. */
+extern bool kluster_confirm_member(void);
+
 /* Makes this node alone, unless another one has joined meanwhile. */
 extern void kluster_become_alone(void);
 

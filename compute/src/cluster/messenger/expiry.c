@@ -16,6 +16,9 @@
 /* In ms; after a failure of the metadata server, the others get this time to come back too. */
 #define GRACE_MILLISECONDS 3000
 
+/* In ms; between two readings while no lease is about to run out. */
+#define QUIET_MILLISECONDS 2000
+
 typedef struct Seen
 {
 	uint32 comp_id;
@@ -96,4 +99,16 @@ kluster_expire_leases(void)
 		if (now - lease->since > (int64) kluster_number_in(list_nth(rows, i), 2) * 1000 + MARGIN_MILLISECONDS)
 			expire(lease);
 	}
+}
+
+int
+kluster_expiry_pause(void)
+{
+	int pause = Min(kluster_lease_seconds * 1000 / KLUSTER_RENEWALS_PER_LEASE, QUIET_MILLISECONDS);
+	ListCell *cell;
+
+	foreach(cell, seen)
+		if (kluster_lease_clock() - ((Seen *) lfirst(cell))->since > kluster_lease_seconds * 1000)
+			pause = 0;
+	return pause;
 }

@@ -6,7 +6,9 @@
 
 #include "postgres.h"
 
-/* Call it about once a second. */
 extern void kluster_expire_leases(void);
+
+/* In ms; the time between two calls. */
+extern int kluster_expiry_pause(void);
 
 #endif

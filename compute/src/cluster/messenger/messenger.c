@@ -16,6 +16,7 @@
 
 #include "base/caught.h"
 #include "base/responder_call.h"
+#include "base/wakeup.h"
 #include "base/worker.h"
 #include "cluster/advisory/advisory_holders.h"
 #include "cluster/advisory/advisory_rows.h"
@@ -28,13 +29,20 @@
 #include "cluster/notify/delivery.h"
 #include "cluster/notify/position.h"
 #include "remote/connections/deadlock.h"
+#include "remote/connections/state.h"
 #include "topology/topology.h"
 
 /* In ms; the longest pause, and that after an error. */
 #define TICK_MILLISECONDS 250
 
-/* In ms; the longest pause while a session listens. After a notification it is shorter, and then doubles. */
-#define LISTENING_MILLISECONDS 20
+/* In ms; between two attempts to get the lease, and two checks of a shutdown. */
+#define SHORT_MILLISECONDS 40
+
+/* In ms; between two renewals while sessions have advisory locks, which should outlast a failure for most of the lease. */
+#define HOLDING_MILLISECONDS 1000
+
+/* In ms; between two runs of a step without a wake-up. */
+#define QUIET_MILLISECONDS 15000
 
 /* In ms; the longest time for a step. */
 #define STEP_MILLISECONDS 5000
@@ -48,25 +56,13 @@ extern PGDLLEXPORT void kluster_messenger_main(Datum argument);
 typedef struct Chore
 {
 	void (*step)(void);
-	int milliseconds;
-	int64 due_at;
+	int64 begun_at; /* of the last run; 0: it is due */
 } Chore;
 
 static MemoryContext context = NULL;
-static long poll_milliseconds = 0;
 
-/* A step is repeated several times a second, so the same error is logged only once. */
-static void
-log_failure(const ErrorData *failure)
-{
-	static char last[256] = "";
-
-	if (strncmp(last, failure->message, sizeof(last) - 1) != 0)
-		ereport(LOG, (errmsg("advisory locks and notifications wait for the cluster: %s",
-							 failure->sqlerrcode == ERRCODE_QUERY_CANCELED ? "a server does not answer"
-																		   : failure->message)));
-	strlcpy(last, failure->message, sizeof(last));
-}
+/* In ms, until the next reading of the notifications. */
+static long delivery_pause = 0;
 
 /* The step ends with the lease at the latest, because sessions must be ended then. */
 static bool
@@ -92,7 +88,9 @@ succeeds(void (*step)(void))
 		MemoryContextSwitchTo(context);
 		failure = CopyErrorData();
 		kluster_dismiss_error(held);
-		log_failure(failure);
+		kluster_log_once("advisory locks and notifications wait for the cluster",
+						 failure->sqlerrcode == ERRCODE_QUERY_CANCELED ? "a server does not answer"
+																	   : failure->message);
 		AbortCurrentTransaction();
 		LWLockReleaseAll();
 	}
@@ -126,75 +124,116 @@ look_for_waits(void)
 static void
 deliver(void)
 {
-	KlusterDelivery outcome = kluster_deliver_notifications();
+	long before = delivery_pause;
+	KlusterDelivery outcome;
 
-	if (!kluster_has_listeners())
-		poll_milliseconds = outcome == KLUSTER_DELIVERED ? 0 : TICK_MILLISECONDS;
-	else if (outcome == KLUSTER_DELIVERED)
-		poll_milliseconds = 0;
-	else
-		poll_milliseconds = Min(Max(2 * poll_milliseconds, 1), LISTENING_MILLISECONDS);
+	/* For the case of an error. */
+	delivery_pause = TICK_MILLISECONDS;
+	outcome = kluster_deliver_notifications();
+	if (outcome == KLUSTER_DELIVERED)
+		delivery_pause = 0;
+	else if (outcome == KLUSTER_NOTHING_NEW)
+		delivery_pause = QUIET_MILLISECONDS;
+	else if (kluster_has_listeners())
+		delivery_pause = before == QUIET_MILLISECONDS ? 1 : Min(2 * before + 1, TICK_MILLISECONDS);
+}
+
+/* The summary does not show the end of a pending transaction. */
+static int
+delivery_topics(void)
+{
+	return KLUSTER_ON_NOTIFICATIONS | (delivery_pause == QUIET_MILLISECONDS ? 0 : KLUSTER_ON_PEERS);
+}
+
+/* Runs the chore after the pause, or if one of the topics was raised. Returns false if it has failed. */
+static bool
+do_if_due(Chore *chore, long pause, int topics)
+{
+	if (kluster_age(chore->begun_at) < pause && !kluster_is_raised(topics, chore->begun_at))
+		return true;
+	chore->begun_at = kluster_clock();
+	return succeeds(chore->step);
 }
 
 static void
-do_if_due(Chore *chore)
+keep_lease(void)
 {
-	if (kluster_lease_clock() < chore->due_at)
-		return;
-	(void) succeeds(chore->step);
-	chore->due_at = kluster_lease_clock() + chore->milliseconds;
+	static Chore renewal = {kluster_renew_lease};
+	long pause = kluster_lease_seconds * 1000L / KLUSTER_RENEWALS_PER_LEASE;
+
+	if (kluster_has_advisory_holders())
+		pause = Min(pause, HOLDING_MILLISECONDS);
+	/* Also if the last renewal has failed, or was for another length. */
+	if (llabs(kluster_lease_seconds * 1000L - kluster_lease_left()) > pause)
+		(void) do_if_due(&renewal, kluster_lease_left() == 0 ? 0 : TICK_MILLISECONDS, 0);
 }
 
-/* Returns the pause in ms. */
-static long
-work_with_others(void)
+/* Any step can take so long that the lease needs its renewal. */
+static void
+do_with_lease(Chore *chore, long pause, int topics)
 {
-	static Chore renewal = {kluster_renew_lease, 500};
-	static Chore chores[] = {
-		{kluster_expire_leases, 500},
-		{kluster_sweep_after_crash, 500},
-		{look_for_waits, TICK_MILLISECONDS},
-		{kluster_remove_old_notifications, 1000},
-		/* For claims that have arrived after their session had given up. */
-		{sweep, 5000},
-	};
+	(void) do_if_due(chore, Max(pause, TICK_MILLISECONDS), topics);
+	keep_lease();
+}
+
+/* Returns the pause in ms, and the topics that end it. */
+static long
+work_with_others(int *topics)
+{
+	static Chore delivery = {deliver};
+	static Chore expiry = {kluster_expire_leases};
+	static Chore crash = {kluster_sweep_after_crash};
+	static Chore waits = {look_for_waits};
+	static Chore removal = {kluster_remove_old_notifications};
+	/* For claims that have arrived after their session had given up. */
+	static Chore late_claims = {sweep};
+	int64 lately = kluster_clock() - QUIET_MILLISECONDS * KLUSTER_MILLISECOND;
 
 	if (kluster_lease_left() == 0)
-		renewal.due_at = 0;
-	do_if_due(&renewal);
+		delivery.begun_at = removal.begun_at = 0;
+	keep_lease();
 	if (kluster_lease_left() == 0)
-		return 2 * LISTENING_MILLISECONDS;
-	if ((kluster_is_sweep_asked_for() && !succeeds(sweep)) || !succeeds(deliver))
+		return SHORT_MILLISECONDS;
+	if ((kluster_is_sweep_asked_for() && !succeeds(sweep)) ||
+		!do_if_due(&delivery, delivery_pause, KLUSTER_ON_MESSENGER | delivery_topics()))
 		return TICK_MILLISECONDS;
-	for (size_t i = 0; i < lengthof(chores); i++)
-	{
-		do_if_due(&chores[i]);
-		do_if_due(&renewal);
-	}
-
-	/* Waits for the metadata server reset the latch, so a request of this time would not end the pause. */
-	return kluster_is_sweep_asked_for() ? 0 : poll_milliseconds;
-}
-
-static long
-work(void)
-{
-	if (!kluster_needs_no_lease())
-		return work_with_others();
-	kluster_rest_lease();
-	(void) succeeds(look_for_waits);
-	return TICK_MILLISECONDS;
+	do_with_lease(&expiry, kluster_expiry_pause(), 0);
+	do_with_lease(&crash, 500, 0);
+	do_with_lease(&waits, TICK_MILLISECONDS, KLUSTER_ON_QUESTIONS);
+	do_with_lease(&removal, kluster_is_raised(KLUSTER_ON_NOTIFICATIONS, lately) ? 1000 : QUIET_MILLISECONDS,
+				  0);
+	do_with_lease(&late_claims, 5000, 0);
+	/* Without listeners, the next tick is early enough. */
+	*topics |= KLUSTER_ON_QUESTIONS | (kluster_has_listeners() ? delivery_topics() : 0);
+	return Min(delivery_pause, TICK_MILLISECONDS);
 }
 
 static void
-pause_for(long milliseconds)
+pause_for(int topics, int64 since, long milliseconds)
 {
-	if (milliseconds > 0)
-		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, milliseconds,
-						 PG_WAIT_EXTENSION);
-	ResetLatch(MyLatch);
+	kluster_await_topics(topics, since, milliseconds, PG_WAIT_EXTENSION);
 	QueryCancelPending = false;
 	CHECK_FOR_INTERRUPTS();
+}
+
+static void
+run_round(void)
+{
+	int64 begun = kluster_clock();
+	int topics = KLUSTER_ON_MESSENGER;
+	long pause = TICK_MILLISECONDS;
+
+	if (kluster_needs_no_lease())
+	{
+		kluster_rest_lease();
+		(void) succeeds(look_for_waits);
+	}
+	else
+		pause = work_with_others(&topics);
+	/* Only joining and excluding need it. */
+	if (kluster_lease_left() > 0 || kluster_needs_no_lease())
+		kluster_drop(kluster_cached_connection(KLUSTER_METADATA, 0));
+	pause_for(topics, begun, pause);
 }
 
 /* The other compute nodes need not wait for the lease of one that was stopped. */
@@ -204,15 +243,9 @@ leave(void)
 	int64 until = kluster_lease_clock() + LEAVING_MILLISECONDS;
 
 	while (kluster_lease_left() > 0 && kluster_has_advisory_holders() && kluster_lease_clock() < until)
-		pause_for(LISTENING_MILLISECONDS);
+		pause_for(KLUSTER_ON_MESSENGER, kluster_clock(), SHORT_MILLISECONDS);
 	if (kluster_lease_left() > 0 && succeeds(sweep))
 		(void) succeeds(deliver);
-}
-
-static void
-resign(int code, Datum argument)
-{
-	kluster_set_messenger(NULL);
 }
 
 void
@@ -226,8 +259,6 @@ kluster_messenger_main(Datum argument)
 	SetConfigOption("kluster.failover_timeout", "0", PGC_SUSET, PGC_S_OVERRIDE);
 	SetConfigOption("default_transaction_isolation", "read committed", PGC_SUSET, PGC_S_OVERRIDE);
 	context = AllocSetContextCreate(TopMemoryContext, "kluster messenger", ALLOCSET_DEFAULT_SIZES);
-	before_shmem_exit(resign, (Datum) 0);
-	kluster_set_messenger(MyLatch);
 	while (!ShutdownRequestPending)
 	{
 		kluster_free_old_topologies();
@@ -236,7 +267,7 @@ kluster_messenger_main(Datum argument)
 			ConfigReloadPending = false;
 			ProcessConfigFile(PGC_SIGHUP);
 		}
-		pause_for(work());
+		run_round();
 	}
 	leave();
 	/* With 0 it would not be started again. */

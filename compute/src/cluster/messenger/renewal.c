@@ -113,12 +113,12 @@ renew(void)
 	uint64 beat = kluster_new_token();
 	/* A lower beat shows that the metadata server has lost writes, which may have been locks. */
 	bool is_kept =
-		kluster_first_number(kluster_exchange(
+		kluster_exchange_count(
 			psprintf("UPDATE kluster_leases SET beat = " UINT64_FORMAT
 					 ", seconds = %d, delivered = " UINT64_FORMAT
 					 " WHERE cluster_id = @cluster AND comp_id = @node AND beat BETWEEN " UINT64_FORMAT
-					 " AND " UINT64_FORMAT "; SELECT ROW_COUNT()",
-					 beat, kluster_lease_seconds, kluster_delivered_position(), shared->beat, beat))) == 1;
+					 " AND " UINT64_FORMAT,
+					 beat, kluster_lease_seconds, kluster_delivered_position(), shared->beat, beat)) == 1;
 
 	if (!is_kept || kluster_lease_left() == 0)
 	{

@@ -7,6 +7,7 @@
 #include "commands/async.h"
 #include "miscadmin.h"
 
+#include "base/wakeup.h"
 #include "cluster/lease/databases.h"
 #include "cluster/lease/exchange.h"
 #include "cluster/notify/delivery.h"
@@ -65,6 +66,13 @@ give_to_postgres(Oid database, const char *messages, Size length)
 }
 
 static void
+abort_own(uint64 up_to)
+{
+	(void) kluster_exchange(psprintf(ABORT_OWN, up_to));
+	kluster_wake_peers();
+}
+
+static void
 skip_to(uint64 position)
 {
 	kluster_end_listeners();
@@ -90,7 +98,7 @@ deliver(const KlusterRow *row, bool has_listeners, List **databases)
 	{
 		/* Without effect if the session has marked it since it was read. */
 		if (is_own)
-			(void) kluster_exchange(psprintf(ABORT_OWN, position));
+			abort_own(position);
 		return KLUSTER_PENDING;
 	}
 	if (has_listeners && strcmp(row->values[STATE], "committed") == 0)
@@ -162,7 +170,7 @@ kluster_remove_old_notifications(void)
 
 	/* From before a restart, or of a session that could not mark them. */
 	if (abandoned != 0)
-		(void) kluster_exchange(psprintf(ABORT_OWN, abandoned));
+		abort_own(abandoned);
 	if (old != 0)
 		(void) kluster_exchange(psprintf("DELETE FROM kluster_notifications WHERE cluster_id = @cluster"
 										 " AND position <= " UINT64_FORMAT " ORDER BY position LIMIT 20000",

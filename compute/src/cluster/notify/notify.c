@@ -17,6 +17,7 @@
 #include "base/fault.h"
 #include "base/quote.h"
 #include "base/settings.h"
+#include "base/wakeup.h"
 #include "cluster/lease/exchange.h"
 #include "cluster/lease/lease.h"
 #include "cluster/notify/notify.h"
@@ -237,6 +238,7 @@ mark_as_committed(void)
 	if (!kluster_try_exchange(sql, Max(kluster_failover_timeout, 5) * 1000))
 		ereport(WARNING, (errmsg("the transaction is committed, but its notifications may be lost"),
 						  errdetail("The metadata server does not answer.")));
+	kluster_wake_peers();
 }
 
 void

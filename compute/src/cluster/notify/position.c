@@ -13,6 +13,7 @@
 #include "storage/shmem.h"
 
 #include "base/shared_memory.h"
+#include "base/wakeup.h"
 #include "cluster/lease/lease.h"
 #include "cluster/notify/position.h"
 
@@ -84,7 +85,7 @@ await_value(pg_atomic_uint64 *counter, uint64 wanted, int milliseconds)
 
 	if (pg_atomic_read_u64(counter) >= wanted)
 		return;
-	kluster_wake_messenger();
+	kluster_wake(KLUSTER_ON_MESSENGER);
 	ConditionVariablePrepareToSleep(&shared->changed);
 	for (int64 left = milliseconds; left > 0 && pg_atomic_read_u64(counter) < wanted;
 		 left = until - kluster_lease_clock())
@@ -129,7 +130,7 @@ kluster_show_sender(uint64 token)
 	own->token = token;
 	pg_memory_barrier();
 	if (had_row)
-		kluster_wake_messenger();
+		kluster_wake(KLUSTER_ON_MESSENGER);
 }
 
 bool

@@ -22,6 +22,7 @@
 #include "utils/memutils.h"
 
 #include "base/caught.h"
+#include "base/wakeup.h"
 #include "base/worker.h"
 #include "cluster/locks/children.h"
 #include "cluster/locks/followed.h"
@@ -65,6 +66,9 @@ static uint64 begun_after = 0;
 static bool has_ended = false;
 static volatile sig_atomic_t is_waiting = false;
 
+/* A wait for a server resets the latch. */
+static volatile sig_atomic_t is_alerted = false;
+
 bool
 kluster_is_orphaned(const KlusterLocker *found, List *members)
 {
@@ -104,6 +108,7 @@ kluster_alert_holder(int pid)
 static void
 on_alert(SIGNAL_ARGS)
 {
+	is_alerted = true;
 	if (is_waiting)
 		StatementCancelHandler(postgres_signal_arg);
 	else
@@ -161,7 +166,7 @@ await_entry(uint64 id)
 {
 	kluster_ddl_note_newest(id);
 	if (kluster_ddl_progress().applied < id)
-		kluster_ddl_wake_launcher();
+		kluster_wake(KLUSTER_ON_LOG);
 	while (!kluster_ddl_await(id, LOOK_MILLISECONDS))
 	{
 		KlusterDdlFailure failure = kluster_ddl_failure();
@@ -329,7 +334,7 @@ await_own_entries(void)
 {
 	uint64 entry;
 
-	kluster_ddl_wake_launcher();
+	kluster_wake(KLUSTER_ON_LOG);
 	if (!keeps_queries_out())
 		return;
 	entry = kluster_store_last_entry(self.token, begun_after);
@@ -356,12 +361,14 @@ leave(int code, Datum argument)
 		kluster_fall_behind();
 	LWLockReleaseAll();
 	kluster_remove_holder(self.token, MyProcPid);
+	kluster_wake(KLUSTER_ON_LOCKERS);
 }
 
 /* Returns true when the transaction has ended, and this node has its entries. */
 static bool
 run_round(void)
 {
+	is_alerted = false;
 	if (attempt(read_row) != 0)
 		return false;
 	if (locker == NULL)
@@ -398,8 +405,9 @@ kluster_holder_main(Datum argument)
 	{
 		MemoryContextReset(round);
 		kluster_free_old_topologies();
-		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, PAUSE_MILLISECONDS,
-						 PG_WAIT_EXTENSION);
+		if (!is_alerted)
+			(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, PAUSE_MILLISECONDS,
+							 PG_WAIT_EXTENSION);
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
 	}

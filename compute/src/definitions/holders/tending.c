@@ -62,6 +62,7 @@ needs_holder(const KlusterLocker *locker)
 	return locker->is_due || locker->settled > 0;
 }
 
+/* Returns whether the holder still has to react. */
 static bool
 tend(const KlusterHolder *holder, const KlusterLocker *locker, List *members)
 {
@@ -71,41 +72,39 @@ tend(const KlusterHolder *holder, const KlusterLocker *locker, List *members)
 	if (holder->pid == 0 &&
 		TimestampDifferenceExceeds(holder->ordered, GetCurrentTimestamp(), STARTING_MILLISECONDS))
 		kluster_remove_holder(holder->token, 0);
-	if (holder->pid != 0 && (has_news || kluster_is_orphaned(locker, members)))
+	has_news = has_news || kluster_is_orphaned(locker, members);
+	if (holder->pid != 0 && has_news)
 		kluster_alert_holder(holder->pid);
-	return has_news && locker != NULL;
+	return has_news || holder->pid == 0;
 }
 
 bool
 kluster_tend_holders(List *lockers, List *members)
 {
-	static uint64 last_sum = 0;
-	uint64 sum = 0;
-	bool has_news = false;
+	bool is_unsettled = false;
 	ListCell *cell;
 
 	foreach(cell, kluster_holders())
 	{
 		const KlusterHolder *holder = lfirst(cell);
 
-		has_news = tend(holder, find_locker(lockers, holder->token), members) || has_news;
+		is_unsettled |= tend(holder, find_locker(lockers, holder->token), members);
 	}
 	foreach(cell, lockers)
 	{
 		const KlusterLocker *locker = lfirst(cell);
 		KlusterHolder holder;
+		bool orders_cancel = locker->comp_id == KLUSTER_FOLLOWED_NODE && locker->nowait;
+		bool lacks_holder = !kluster_find_holder(locker->token, &holder) &&
+							(needs_holder(locker) || kluster_is_orphaned(locker, members));
 
-		if (locker->comp_id == KLUSTER_FOLLOWED_NODE && locker->nowait)
+		if (orders_cancel)
 			cancel_blocking_sessions();
-		if (locker->comp_id != kluster_topology()->comp_id)
-			sum += locker->token + (uint64) locker->serial;
-		if (!kluster_find_holder(locker->token, &holder) &&
-			(needs_holder(locker) || kluster_is_orphaned(locker, members)))
+		if (lacks_holder)
 			kluster_start_holder(locker);
+		is_unsettled |= orders_cancel || lacks_holder;
 	}
-	has_news = has_news || sum != last_sum;
-	last_sum = sum;
-	return has_news;
+	return is_unsettled;
 }
 
 bool

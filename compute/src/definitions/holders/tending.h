@@ -8,7 +8,7 @@
 
 #include "nodes/pg_list.h"
 
-/* Starts and alerts the holders. Returns whether a transaction has begun, changed or ended. */
+/* Starts and alerts the holders. Returns whether this must be repeated soon, because a start can fail and an alert can come too early. */
 extern bool kluster_tend_holders(List *lockers, List *members);
 
 /* Does this node hold all that these transactions (of KlusterLocker) wanted? `current`: those that have not ended. */

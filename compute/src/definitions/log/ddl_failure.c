@@ -16,10 +16,11 @@
 #include "utils/builtins.h"
 #include "utils/timestamp.h"
 
+#include "base/shared_memory.h"
+#include "base/wakeup.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_failure.h"
 #include "definitions/log/ddl_shared.h"
-#include "base/shared_memory.h"
 
 PG_FUNCTION_INFO_V1(kluster_show_ddl_failure);
 PG_FUNCTION_INFO_V1(kluster_retry_ddl);
@@ -152,7 +153,7 @@ try_again_now(void)
 	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
 	shared->failure.next = 0;
 	LWLockRelease(shared->lock);
-	kluster_ddl_wake_launcher();
+	kluster_wake(KLUSTER_ON_LOG);
 }
 
 static void

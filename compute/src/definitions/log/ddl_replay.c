@@ -34,6 +34,10 @@
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
+#include "base/ddl_settings.h"
+#include "base/update.h"
+#include "base/wakeup.h"
+#include "base/worker.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_applier.h"
 #include "definitions/log/ddl_failure.h"
@@ -41,18 +45,15 @@
 #include "definitions/log/ddl_obstacle.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_restored.h"
-#include "base/ddl_settings.h"
 #include "definitions/log/ddl_shared.h"
 #include "definitions/log/ddl_snapshot.h"
 #include "definitions/log/ddl_store.h"
 #include "definitions/log/role_adoption.h"
 #include "topology/closure.h"
 #include "topology/topology.h"
-#include "base/update.h"
-#include "base/worker.h"
 
 /* In ms, between reports to the metadata server when there is nothing new. */
-#define REPORT_MILLISECONDS 1000
+#define REPORT_MILLISECONDS 2000
 
 /*
  * In ms; pause after the log could not be read or an entry failed (ddl_failure.c has longer pauses for failed
@@ -60,8 +61,11 @@
  */
 #define RETRY_MILLISECONDS 1000
 
-/* On a standby nobody wakes the launcher, and the follower waits for it. The pause is this part of the time since the last entry. */
-#define PAUSE_DIVISOR 10
+/* In ms; between two readings of the log without a wake-up. */
+#define QUIET_MILLISECONDS 10000
+
+/* In ms; between two rounds, which also schedule the statistics. */
+#define ROUND_MILLISECONDS 250
 
 extern PGDLLEXPORT void kluster_ddl_launcher_main(Datum argument);
 
@@ -214,15 +218,35 @@ admit_clients(void)
 	kluster_ddl_note_following();
 }
 
+/* Asks the metadata server only if the log may have changed, or this node is behind. */
+static uint64
+newest_entry(void)
+{
+	static uint64 newest = 0;
+	static int64 read_at = 0;
+	int64 now = kluster_clock();
+	KlusterDdlProgress progress = kluster_ddl_progress();
+
+	if (progress.following && progress.applied >= newest && !kluster_is_raised(KLUSTER_ON_LOG, read_at) &&
+		kluster_age(read_at) < QUIET_MILLISECONDS)
+		return newest;
+	StartTransactionCommand();
+	newest = kluster_store_newest();
+	CommitTransactionCommand();
+	read_at = now;
+	return newest;
+}
+
 /* Reads the log once and applies its new entries; false if one failed. */
 static bool
 look_at_log(void)
 {
 	static bool adopted = false;
 	static uint64 stored = 0;
-	static TimestampTz reported = 0;
+	static int64 reported = 0;
 	uint64 newest;
 	uint64 applied = kluster_ddl_progress().applied;
+	bool was_behind;
 	bool good;
 	MemoryContext context = CurrentMemoryContext;
 
@@ -230,12 +254,11 @@ look_at_log(void)
 		kluster_adopt_roles(applied);
 	adopted = true;
 	MemoryContextSwitchTo(context);
-	StartTransactionCommand();
-	newest = kluster_store_newest();
-	CommitTransactionCommand();
+	newest = newest_entry();
 	MemoryContextSwitchTo(context);
 	kluster_ddl_note_newest(newest);
-	good = newest <= applied || load_snapshot(applied);
+	was_behind = newest > applied;
+	good = !was_behind || load_snapshot(applied);
 	applied = kluster_ddl_progress().applied;
 	if (good && newest > applied)
 	{
@@ -253,13 +276,16 @@ look_at_log(void)
 	applied = kluster_ddl_progress().applied;
 	if (applied != stored)
 		store_position(applied);
-	if (applied != stored || TimestampDifferenceExceeds(reported, GetCurrentTimestamp(), REPORT_MILLISECONDS))
+	if (applied != stored || !good || kluster_age(reported) >= REPORT_MILLISECONDS)
 	{
 		StartTransactionCommand();
 		kluster_store_report(applied);
 		CommitTransactionCommand();
-		reported = GetCurrentTimestamp();
+		reported = kluster_clock();
 	}
+	/* The author of the entries waits for the report, and the next batch for nothing. */
+	if (was_behind && applied != stored)
+		kluster_wake(KLUSTER_ON_ANNOUNCEMENT | (applied < newest ? KLUSTER_ON_LOG : 0));
 	stored = applied;
 	if (good && applied >= newest)
 	{
@@ -311,20 +337,14 @@ read_position(void)
 	CommitTransactionCommand();
 }
 
-static long
-pause_after_look(void)
+/* A request ends it, but polling would fill the server's log with the error. */
+static void
+pause_after_failure(void)
 {
-	static uint64 newest = 0;
-	static TimestampTz last_news = 0;
-	TimestampTz now = GetCurrentTimestamp();
-
-	if (newest != kluster_ddl_progress().applied)
-		last_news = now;
-	newest = kluster_ddl_progress().applied;
-	if (!kluster_is_closed())
-		return kluster_ddl_poll_interval;
-	return Min(2 + TimestampDifferenceMilliseconds(last_news, now) / PAUSE_DIVISOR,
-			   kluster_ddl_poll_interval);
+	kluster_subscribe(KLUSTER_ON_LOG);
+	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, RETRY_MILLISECONDS,
+					 PG_WAIT_EXTENSION);
+	ResetLatch(MyLatch);
 }
 
 void
@@ -337,33 +357,25 @@ kluster_ddl_launcher_main(Datum argument)
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
 	BackgroundWorkerUnblockSignals();
 	kluster_connect_worker(KLUSTER_HOME_DATABASE);
-	kluster_ddl_register_launcher();
 	context = AllocSetContextCreate(TopMemoryContext, "kluster launcher", ALLOCSET_DEFAULT_SIZES);
 	MemoryContextSwitchTo(context);
 	read_position();
 	for (;;)
 	{
-		long pause;
+		int64 begun = kluster_clock();
+		bool good;
 
-		CHECK_FOR_INTERRUPTS();
+		kluster_begin_round(context);
 		kluster_free_old_topologies();
-		if (ConfigReloadPending)
-		{
-			ConfigReloadPending = false;
-			ProcessConfigFile(PGC_SIGHUP);
-		}
-		MemoryContextSwitchTo(context);
 		current = current || kluster_update_databases();
-		pause = current ? kluster_ddl_poll_interval : RETRY_MILLISECONDS;
-		if (current && kluster_can_follow() && !look_safely(context))
-			pause = RETRY_MILLISECONDS;
-		else if (current && kluster_can_follow())
-		{
+		MemoryContextSwitchTo(context);
+		good = current && (!kluster_can_follow() || look_safely(context));
+		if (good && kluster_can_follow())
 			kluster_after_log_round();
-			pause = pause_after_look();
-		}
-		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, pause, PG_WAIT_EXTENSION);
-		ResetLatch(MyLatch);
+		if (good)
+			kluster_await_topics(KLUSTER_ON_LOG, begun, ROUND_MILLISECONDS, PG_WAIT_EXTENSION);
+		else
+			pause_after_failure();
 	}
 }
 

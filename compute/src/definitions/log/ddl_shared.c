@@ -24,8 +24,7 @@ typedef struct Shared
 {
 	slock_t mutex;
 	KlusterDdlProgress progress;
-	Latch *launcher; /* NULL: not running */
-	int applier;	 /* its process id; 0: none has run */
+	int applier; /* its process id; 0: none has run */
 	ConditionVariable changed;
 } Shared;
 
@@ -188,33 +187,4 @@ kluster_require_free_applier(void)
 						errmsg("could not serialize access due to concurrent DDL on another compute node"),
 						errdetail("It has changed an object that this transaction uses."),
 						errhint("Run the transaction again.")));
-}
-
-void
-kluster_ddl_wake_launcher(void)
-{
-	Latch *launcher;
-
-	SpinLockAcquire(&shared->mutex);
-	launcher = shared->launcher;
-	SpinLockRelease(&shared->mutex);
-	if (launcher != NULL)
-		SetLatch(launcher);
-}
-
-static void
-forget_launcher(int code, Datum argument)
-{
-	SpinLockAcquire(&shared->mutex);
-	shared->launcher = NULL;
-	SpinLockRelease(&shared->mutex);
-}
-
-void
-kluster_ddl_register_launcher(void)
-{
-	before_shmem_exit(forget_launcher, (Datum) 0);
-	SpinLockAcquire(&shared->mutex);
-	shared->launcher = MyLatch;
-	SpinLockRelease(&shared->mutex);
 }

@@ -46,10 +46,6 @@ extern bool kluster_ddl_await(uint64 id, int milliseconds);
 extern void kluster_require_free_applier(void);
 extern void kluster_ddl_register_applier(void);
 
-/* Makes the launcher check the log now. */
-extern void kluster_ddl_wake_launcher(void);
-extern void kluster_ddl_register_launcher(void);
-
 /* Requests shared memory; called once when the module is loaded. */
 extern void kluster_ddl_shared_init(void);
 

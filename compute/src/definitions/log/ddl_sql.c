@@ -8,6 +8,7 @@
 #include "funcapi.h"
 #include "utils/builtins.h"
 
+#include "base/wakeup.h"
 #include "definitions/log/ddl_shared.h"
 #include "topology/topology.h"
 
@@ -41,6 +42,8 @@ kluster_show_ddl_position(PG_FUNCTION_ARGS)
 
 	if (get_call_result_type(fcinfo, NULL, &descriptor) != TYPEFUNC_COMPOSITE)
 		elog(ERROR, "return type must be a row type");
+	/* Jobs call it while they wait for entries that they have written. */
+	kluster_wake(KLUSTER_ON_LOG);
 	values[0] = Int64GetDatum((int64) progress.applied);
 	values[1] = Int64GetDatum((int64) progress.newest);
 	values[2] = BoolGetDatum(progress.following);

@@ -107,6 +107,7 @@ lock_or_fail(const char *name)
 {
 	Question question = {.sql = psprintf("SELECT GET_LOCK(%s, %d)", kluster_literal(name), lock_seconds())};
 
+	kluster_keep_metadata_session(true);
 	kluster_note_wait(KLUSTER_FOR_DEFINITIONS, 0, name);
 	kluster_insist(attempt_question, &question);
 	kluster_end_wait();
@@ -226,6 +227,7 @@ kluster_store_lock_is_free(void)
 bool
 kluster_store_lock_work_of(uint64 token)
 {
+	kluster_keep_metadata_session(true);
 	return kluster_metadata_number(psprintf("SELECT GET_LOCK('DDL work " UINT64_FORMAT "', 0)", token)) == 1;
 }
 
@@ -268,6 +270,7 @@ kluster_store_unlock(void)
 		kluster_dismiss_error(held);
 	}
 	PG_END_TRY();
+	kluster_keep_metadata_session(false);
 }
 
 uint64

@@ -12,16 +12,13 @@
 #include "utils/timestamp.h"
 
 #include "base/ddl_settings.h"
+#include "base/wakeup.h"
 #include "definitions/log/ddl_shared.h"
 #include "definitions/log/ddl_store.h"
 #include "definitions/log/ddl_turn.h"
 
 /* In ms; between checks whether the applier waits for this session. */
 #define LOOK_MILLISECONDS 100
-
-/* In ms; between two questions for the position of the other nodes. */
-#define SHORTEST_PAUSE 2
-#define LONGEST_PAUSE 50
 
 static KlusterLock *
 cluster_lock(LOCKMODE mode)
@@ -93,7 +90,7 @@ kluster_catch_up(void)
 
 	kluster_ddl_note_newest(newest);
 	if (kluster_ddl_progress().applied < newest)
-		kluster_ddl_wake_launcher();
+		kluster_wake(KLUSTER_ON_LOG);
 	while (!kluster_ddl_await(newest, LOOK_MILLISECONDS))
 	{
 		kluster_require_free_applier();
@@ -108,10 +105,10 @@ void
 kluster_await_others(uint64 id)
 {
 	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), kluster_ddl_follow_timeout);
-	char *behind;
+	KlusterPeerWait wait = kluster_begin_peer_wait();
+	char *behind = kluster_store_behind(id);
 
-	for (long pause = SHORTEST_PAUSE; (behind = kluster_store_behind(id)) != NULL;
-		 pause = Min(pause + 1, LONGEST_PAUSE))
+	while (behind != NULL)
 	{
 		if (QueryCancelPending || ProcDiePending || GetCurrentTimestamp() >= until)
 		{
@@ -120,6 +117,7 @@ kluster_await_others(uint64 id)
 							behind)));
 			return;
 		}
-		(void) WaitLatch(MyLatch, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, pause, PG_WAIT_EXTENSION);
+		if (kluster_await_peers(&wait, LOOK_MILLISECONDS, PG_WAIT_EXTENSION))
+			behind = kluster_store_behind(id);
 	}
 }

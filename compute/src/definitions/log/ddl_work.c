@@ -13,27 +13,28 @@
 
 #include "base/assertion.h"
 #include "base/caught.h"
-#include "remote/transactions/commit_log.h"
-#include "remote/connection.h"
-#include "remote/statements/branch.h"
-#include "remote/statements/contention.h"
-#include "remote/statements/metadata.h"
-#include "remote/statements/script.h"
+#include "base/ddl_settings.h"
+#include "base/fault.h"
+#include "base/quote.h"
+#include "base/wakeup.h"
+#include "cluster/locks/table_locks.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_leftover.h"
-#include "definitions/log/ddl_turn.h"
-#include "cluster/locks/table_locks.h"
-#include "base/ddl_settings.h"
 #include "definitions/log/ddl_right.h"
 #include "definitions/log/ddl_savepoint.h"
 #include "definitions/log/ddl_shared.h"
 #include "definitions/log/ddl_step.h"
 #include "definitions/log/ddl_store.h"
+#include "definitions/log/ddl_turn.h"
 #include "definitions/log/ddl_undo.h"
 #include "definitions/log/ddl_work.h"
-#include "base/fault.h"
-#include "base/quote.h"
+#include "remote/connection.h"
 #include "remote/connections/wire.h"
+#include "remote/statements/branch.h"
+#include "remote/statements/contention.h"
+#include "remote/statements/metadata.h"
+#include "remote/statements/script.h"
+#include "remote/transactions/commit_log.h"
 #include "remote/transactions/two_phase.h"
 #include "table/shape_text.h"
 #include "topology/closure.h"
@@ -168,6 +169,7 @@ void
 kluster_work_takes_user_locks(void)
 {
 	work.has_user_locks = true;
+	kluster_keep_metadata_session(true);
 }
 
 void
@@ -665,6 +667,7 @@ end_committed(void)
 	}
 	work.is_committed = true;
 	kluster_ddl_note_applied(work.appended);
+	kluster_wake_peers();
 	if (!work.is_exclusive)
 		give_right_back();
 	finish_steps(false);
@@ -709,7 +712,7 @@ kluster_work_end(bool committed)
 	work.is_clean = work.steps == NIL && work.appended == 0;
 	end_safely(committed ? end_committed : end_rolled_back);
 	give_right_back();
-	kluster_ddl_wake_launcher();
+	kluster_wake(KLUSTER_ON_LOG);
 	return work.is_clean;
 }
 

@@ -12,11 +12,15 @@
 
 #include "base/ddl_settings.h"
 #include "base/shared_memory.h"
+#include "base/wakeup.h"
 #include "cluster/members/members.h"
 #include "definitions/sequences/sequence_block.h"
 
 /* Maximum number of sequences with a block. */
-#define BLOCKS 8192
+#define BLOCKS 65536
+
+/* Only their memory is touched at the start. */
+#define FIRST_BLOCKS 1024
 
 #define TRANCHE "kluster sequences"
 
@@ -41,7 +45,7 @@ begin(void)
 	HASHCTL control = {.keysize = offsetof(KlusterBlock, file), .entrysize = sizeof(KlusterBlock)};
 	bool found;
 
-	blocks = ShmemInitHash("kluster sequence blocks", BLOCKS / 8, BLOCKS, &control, HASH_ELEM | HASH_BLOBS);
+	blocks = ShmemInitHash("kluster sequence blocks", FIRST_BLOCKS, BLOCKS, &control, HASH_ELEM | HASH_BLOBS);
 	lock = &GetNamedLWLockTranche(TRANCHE)->lock;
 	may_hold = ShmemInitStruct("kluster sequence holds", sizeof(bool), &found);
 	*may_hold = found;
@@ -181,6 +185,7 @@ void
 kluster_keep_block(const KlusterBlock *block)
 {
 	KlusterBlock *kept;
+	bool is_first_hold;
 
 	LWLockAcquire(lock, LW_EXCLUSIVE);
 	if (block_of(block->database, block->relid) == NULL && hash_get_num_entries(blocks) >= BLOCKS)
@@ -188,8 +193,11 @@ kluster_keep_block(const KlusterBlock *block)
 	kept = hash_search(blocks, block, HASH_ENTER_NULL, NULL);
 	if (kept != NULL)
 		*kept = *block;
-	*may_hold |= block->keeping == KLUSTER_KEEPS_HELD;
+	is_first_hold = !*may_hold && block->keeping == KLUSTER_KEEPS_HELD;
+	*may_hold |= is_first_hold;
 	LWLockRelease(lock);
+	if (is_first_hold)
+		kluster_wake(KLUSTER_ON_LOCKERS);
 }
 
 /* InvalidOid: of all databases. */
@@ -255,6 +263,12 @@ review_holds(List *recalled, int64 asked_at)
 }
 
 bool
+kluster_holds_values(void)
+{
+	return *may_hold && !kluster_is_alone();
+}
+
+bool
 kluster_tend_blocks(void)
 {
 	int64 asked_at = kluster_clock();
@@ -262,7 +276,7 @@ kluster_tend_blocks(void)
 	List *ended;
 	ListCell *cell;
 
-	if (!*may_hold || kluster_is_alone())
+	if (!kluster_holds_values())
 		return false;
 	recalled = kluster_recalled_keys();
 	ended = review_holds(recalled, asked_at);
@@ -275,5 +289,7 @@ kluster_tend_blocks(void)
 		(void) close_block(block->database, block->relid, false);
 		unlock_in(block->database, block->relid);
 	}
-	return recalled != NIL && ended != NIL;
+	if (recalled != NIL && ended != NIL)
+		kluster_wake_peers();
+	return (recalled != NIL && ended != NIL) || list_length(ended) == MOST_RETURNS;
 }

@@ -50,7 +50,10 @@ extern void kluster_forget_blocks(void);
 /* The same in all databases. */
 extern void kluster_forget_all_blocks(void);
 
-/* For the member worker: prolongs the holds, and gives back what is recalled or idle. Returns whether there was a recall. */
+/* Can another compute node recall values from this one? */
+extern bool kluster_holds_values(void);
+
+/* For the member worker: prolongs the holds, and gives back what is recalled or idle. Returns whether more may be left. */
 extern bool kluster_tend_blocks(void);
 
 /* Requests shared memory; called once when the module is loaded. */

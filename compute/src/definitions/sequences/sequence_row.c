@@ -11,6 +11,7 @@
 #include "nodes/value.h"
 #include "utils/lsyscache.h"
 
+#include "base/wakeup.h"
 #include "definitions/log/ddl_store.h"
 #include "definitions/sequences/sequence_row.h"
 #include "remote/connection.h"
@@ -68,6 +69,13 @@ kluster_position_text(const KlusterSequence *sequence, int64 value, bool given)
 	return store_text("REPLACE", sequence, value, given);
 }
 
+static void
+insist(void (*attempt)(void *argument), void *argument)
+{
+	kluster_insist(attempt, argument);
+	kluster_rest_metadata();
+}
+
 static bool
 changes(const char *sql)
 {
@@ -108,8 +116,11 @@ press_holder(const KlusterSequence *sequence, const Row *row, int64 waited)
 	char *held = psprintf("cluster_id = %u AND holder = %u", kluster_topology()->cluster_id, row->holder);
 
 	if (row->recall == 0)
+	{
 		(void) changes(psprintf("UPDATE %s SET recall = %d WHERE %s AND recall = 0 AND id = %s", table_text(),
 								SINGLE_RECALL, held, kluster_literal(sequence->key)));
+		kluster_wake_peers();
+	}
 	else if (row->recall == SINGLE_RECALL && waited > ANSWER_TIME)
 		(void) changes(psprintf("UPDATE %s SET recall = " UINT64_FORMAT " WHERE %s AND recall <= %d",
 								table_text(), kluster_store_new_token(), held, SINGLE_RECALL));
@@ -270,7 +281,7 @@ kluster_reserve(KlusterReservation *reservation)
 	if (reservation->ahead == 0)
 		reservation->keeping = KLUSTER_KEEPS_NONE;
 	kluster_store_prepare();
-	kluster_insist(attempt_reservation, reservation);
+	insist(attempt_reservation, reservation);
 }
 
 typedef struct Access
@@ -296,7 +307,7 @@ kluster_read_position(const KlusterSequence *sequence, int64 *value, bool *given
 	Access access = {sequence};
 
 	kluster_store_prepare();
-	kluster_insist(attempt_read, &access);
+	insist(attempt_read, &access);
 	*value = access.found.value;
 	*given = access.found.given;
 }
@@ -345,7 +356,7 @@ kluster_store_position(const KlusterSequence *sequence, int64 value, bool given)
 	Access access = {sequence, value, given};
 
 	kluster_store_prepare();
-	kluster_insist(attempt_store, &access);
+	insist(attempt_store, &access);
 	return access.found.has_blocks || (access.found.stored && kluster_store_has_nodes_before(9));
 }
 

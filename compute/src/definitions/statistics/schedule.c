@@ -14,6 +14,7 @@
 #include "utils/timestamp.h"
 
 #include "base/caught.h"
+#include "base/wakeup.h"
 #include "cluster/members/members.h"
 #include "definitions/log/ddl_shared.h"
 #include "definitions/log/ddl_store.h"
@@ -26,7 +27,7 @@
 
 /* All in ms. */
 #define ROUND 250
-#define NEWS_PAUSE 500
+#define NEWS_PAUSE 30000 /* without a wake-up */
 #define RETRY_PAUSE 5000
 #define RESTING 400		/* without changes; then the count of a table is sent */
 #define SETTLED 1000	/* without changes; then a load seems to have ended */
@@ -206,7 +207,8 @@ check_all_databases(void)
 static bool
 run_round(TimestampTz now)
 {
-	static TimestampTz looked_at = 0;
+	static int64 looked_at = 0;
+	static uint64 looked_after = 0; /* the entry of the DDL log; a later one may create a database */
 	/* It changes at the start of the server, and after a restore. */
 	static TimestampTz checked_since = 0;
 	static TimestampTz checked_at = 0;
@@ -215,10 +217,15 @@ run_round(TimestampTz now)
 	if (!kluster_shares_statistics() && !kluster_can_store_statistics())
 		return false;
 	kluster_begin_sharing_statistics();
-	if (looked_at == 0 || (!kluster_is_alone() && is_past(looked_at, NEWS_PAUSE, now)))
+	if (looked_at == 0 || (!kluster_is_alone() && (kluster_is_raised(KLUSTER_ON_STATISTICS, looked_at) ||
+												   looked_after != kluster_ddl_progress().applied ||
+												   kluster_age(looked_at) >= NEWS_PAUSE)))
 	{
+		int64 begun = kluster_clock();
+
+		looked_after = kluster_ddl_progress().applied;
 		look_for_news();
-		looked_at = now;
+		looked_at = begun;
 	}
 	if (autovacuum_start_daemon)
 	{

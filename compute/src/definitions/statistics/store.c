@@ -11,6 +11,7 @@
 #include "utils/lsyscache.h"
 
 #include "base/quote.h"
+#include "base/wakeup.h"
 #include "definitions/statistics/store.h"
 #include "read/statistics/activity.h"
 #include "remote/statements/metadata.h"
@@ -190,6 +191,7 @@ kluster_store_content(const KlusterStoredTable *table, const StringInfoData *con
 	kluster_lock_activity(MyDatabaseId, InvalidOid)->sum++;
 	kluster_unlock_activity();
 	add_counts(own_database(), list_make2(&publication, &seen));
+	kluster_wake_peers();
 	return version;
 }
 

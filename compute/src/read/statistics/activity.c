@@ -17,7 +17,7 @@
 
 #define NAME "kluster table activity"
 #define FIRST_ENTRIES 64
-#define MOST_ENTRIES 16384
+#define MOST_ENTRIES 65536
 
 /* Both in ms. */
 #define SHORTEST_PAUSE 1000

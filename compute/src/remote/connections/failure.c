@@ -59,6 +59,7 @@ sqlstate_of(unsigned int code)
 		case CR_CONNECTION_ERROR:
 		case CR_CONN_HOST_ERROR:
 		case CR_UNKNOWN_HOST:
+		case ER_USER_LIMIT_REACHED:
 		case ER_CON_COUNT_ERROR:
 		case SERVER_IS_OFFLINE:
 		case KLUSTER_GROUP_MOVES:
@@ -232,6 +233,8 @@ hint_of(unsigned int code)
 	{
 		case ER_CON_COUNT_ERROR:
 			return "All connections of this server are in use: end sessions of compute nodes, or raise max_connections there.";
+		case ER_USER_LIMIT_REACHED:
+			return "This cluster uses all connections that it may have. Try again when fewer sessions are at work.";
 		case ER_TOO_MANY_KEYS:
 			return "Drop an index. Each needs up to three on the shard, and a foreign key may need one.";
 		case ER_TOO_BIG_ROWSIZE:

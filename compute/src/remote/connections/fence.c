@@ -14,6 +14,7 @@
 #include "base/settings.h"
 #include "base/shared_memory.h"
 #include "base/wait_note.h"
+#include "base/wakeup.h"
 #include "remote/connections/fence.h"
 #include "topology/closure.h"
 #include "topology/freshness.h"
@@ -41,7 +42,7 @@ typedef struct Shared
 	pg_atomic_uint64 met;	 /* fences */
 	pg_atomic_uint64 cleared;
 	volatile bool is_cut_off;
-	Latch *volatile worker; /* NULL: not running */
+
 } Shared;
 
 bool kluster_ignores_fence = false;
@@ -125,19 +126,10 @@ kluster_knows_definitions(void)
 }
 
 void
-kluster_wake_member_worker(void)
-{
-	Latch *worker = shared->worker;
-
-	if (worker != NULL)
-		SetLatch(worker);
-}
-
-void
 kluster_fall_behind(void)
 {
 	(void) pg_atomic_fetch_add_u64(&shared->requests, 1);
-	kluster_wake_member_worker();
+	kluster_wake(KLUSTER_ON_LOCKERS);
 }
 
 static void
@@ -238,17 +230,4 @@ void
 kluster_note_contact(bool has_contact)
 {
 	shared->is_cut_off = !has_contact;
-}
-
-static void
-forget_worker(int code, Datum argument)
-{
-	shared->worker = NULL;
-}
-
-void
-kluster_register_member_worker(void)
-{
-	before_shmem_exit(forget_worker, (Datum) 0);
-	shared->worker = MyLatch;
 }

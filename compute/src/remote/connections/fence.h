@@ -40,9 +40,6 @@ extern bool kluster_knows_definitions(void);
 /* Keeps sessions from the shards until the member worker has caught up once more. Never fails. */
 extern void kluster_fall_behind(void);
 
-/* Makes the member worker look at the metadata server now. */
-extern void kluster_wake_member_worker(void);
-
 /* The rest is for the member worker. */
 
 /* What an attempt to catch up has to cover. It is read before anything is asked of the metadata server. */
@@ -57,8 +54,6 @@ extern void kluster_note_caught_up(KlusterArrears arrears);
 
 /* Records whether the metadata server can be reached. */
 extern void kluster_note_contact(bool has_contact);
-
-extern void kluster_register_member_worker(void);
 
 /* Requests shared memory; called once when the module is loaded. */
 extern void kluster_fence_init(void);

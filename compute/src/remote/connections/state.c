@@ -16,6 +16,7 @@
 void (*kluster_before_exit)(void) = NULL;
 
 static HTAB *cache = NULL;
+static bool has_used_metadata = false; /* in this transaction */
 
 static void
 drop_all(int code, Datum argument)
@@ -55,6 +56,10 @@ kluster_cached_connection(KlusterPurpose purpose, uint32 shard)
 			   sizeof(*connection) - sizeof(connection->key));
 		connection->wait_socket = PGINVALID_SOCKET;
 	}
+	if (purpose == KLUSTER_METADATA)
+		has_used_metadata = true;
+	if (!kluster_end_rest(&connection->share))
+		kluster_drop(connection);
 	return connection;
 }
 
@@ -104,6 +109,7 @@ kluster_free_rows(KlusterConnection *connection)
 void
 kluster_drop(KlusterConnection *connection)
 {
+	kluster_return_share(&connection->share);
 	if (connection->wait_set != NULL)
 		FreeWaitEventSet(connection->wait_set);
 	connection->wait_set = NULL;
@@ -127,6 +133,36 @@ kluster_drop(KlusterConnection *connection)
 	connection->lock_seconds = 0;
 	connection->has_shard_keys = false;
 	kluster_forget_later(connection);
+}
+
+void
+kluster_rest(KlusterConnection *connection)
+{
+	if (connection->mysql == NULL || connection->in_reply || connection->has_user_locks ||
+		(connection->mysql->server_status & SERVER_STATUS_IN_TRANS) != 0)
+		return;
+	if (!kluster_begin_rest(&connection->share, mysql_get_socket(connection->mysql)))
+		kluster_drop(connection);
+}
+
+static void
+rest_after_transaction(KlusterConnection *connection, void *argument)
+{
+	if (connection->key.purpose != KLUSTER_METADATA)
+		return;
+	connection->has_user_locks = false;
+	/* Rows that nobody has wanted to the end. */
+	if (connection->in_reply && connection->stream == NULL)
+		kluster_drop(connection);
+	kluster_rest(connection);
+}
+
+void
+kluster_rest_all(void)
+{
+	if (has_used_metadata && MyProcPort != NULL)
+		kluster_each_connection(rest_after_transaction, NULL);
+	has_used_metadata = false;
 }
 
 uint64

@@ -10,6 +10,7 @@
 
 #include "base/compat.h"
 #include "remote/connection.h"
+#include "remote/connections/quota.h"
 
 typedef enum KlusterPurpose
 {
@@ -87,6 +88,10 @@ struct KlusterConnection
 	int patience; /* in ms; if not 0, a longer wait or any failure ends the attempt to use the server */
 	TimestampTz waits_since; /* for a lock in place of the transaction (key_wait.h); 0: it does not */
 	bool given_up;			 /* dropped because the server was replaced, and did not answer */
+
+	/* For the metadata server. */
+	KlusterShare share;
+	bool has_user_locks; /* until the end of the transaction */
 
 	/* The foreign keys of MySQL are off for KLUSTER_DATA, except for the texts of users and the tables that they have mapped. */
 	bool wants_shard_keys; /* until the connection is requested for another write */
@@ -186,6 +191,15 @@ kluster_each_connection(void (*visit)(KlusterConnection *connection, void *argum
  * prepared.
  */
 extern void kluster_drop(KlusterConnection *connection);
+
+/*
+ * The caller has finished with a connection to the metadata server, and gets it anew for its next statement. Meanwhile it may be
+ * closed (quota.h), unless it has a result, a transaction or user locks. Never fails.
+ */
+extern void kluster_rest(KlusterConnection *connection);
+
+/* The same for all of them, after a transaction has released its locks. */
+extern void kluster_rest_all(void);
 
 /* Asserts that the members agree with each other. It holds between statements, and also after errors. */
 extern void kluster_assert_state(const KlusterConnection *connection);

@@ -48,6 +48,16 @@ prepare_wait_set(KlusterConnection *connection, int events)
 	connection->wait_events = events;
 }
 
+void
+kluster_await_socket(KlusterConnection *connection, long milliseconds)
+{
+	WaitEvent happened;
+
+	prepare_wait_set(connection, WL_SOCKET_READABLE);
+	(void) WaitEventSetWait(connection->wait_set, milliseconds, &happened, 1, PG_WAIT_EXTENSION);
+	ResetLatch(MyLatch);
+}
+
 /* A long statement also keeps the watcher at work, which alone can tell it from a frozen replica. */
 static bool
 has_lost_replica(const KlusterConnection *connection)

@@ -35,4 +35,7 @@ extern void kluster_give_up(KlusterConnection *connection);
 /* Deadline for the cleanup after an error, which must be short. */
 extern TimestampTz kluster_cleanup_end(void);
 
+/* Waits until the server has sent something or the latch is set, for at most this time. */
+extern void kluster_await_socket(KlusterConnection *connection, long milliseconds);
+
 #endif

@@ -109,6 +109,8 @@ kluster_send_aside(KlusterConnection *connection, const char *text, TimestampTz 
 	KlusterOutcome outcome = {0, NULL};
 
 	KLUSTER_ASSERT(connection->mysql != NULL && connection->waits == 0);
+	/* If the timer was faster, the statement fails like on any lost connection. */
+	(void) kluster_end_rest(&connection->share);
 	kluster_assert_state(connection);
 
 	/*

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "base/quote.h"
+#include "remote/connections/state.h"
 #include "remote/statements/contention.h"
 #include "remote/statements/metadata.h"
 #include "topology/topology.h"
@@ -83,6 +84,19 @@ kluster_value(KlusterConnection *connection, const char *sql)
 	return first_value(kluster_rows(connection, sql));
 }
 
+void
+kluster_rest_metadata(void)
+{
+	kluster_rest(kluster_cached_connection(KLUSTER_METADATA, 0));
+}
+
+void
+kluster_keep_metadata_session(bool keeps)
+{
+	kluster_cached_connection(KLUSTER_METADATA, 0)->has_user_locks = keeps;
+	kluster_rest_metadata();
+}
+
 static void
 attempt_statement(void *argument)
 {
@@ -97,6 +111,7 @@ kluster_metadata_execute(const char *sql)
 	Question question = {.sql = sql};
 
 	kluster_insist(attempt_statement, &question);
+	kluster_rest_metadata();
 	return question.matched;
 }
 
@@ -114,6 +129,7 @@ kluster_metadata_rows(const char *sql)
 	Question question = {.sql = sql};
 
 	kluster_insist(attempt_query, &question);
+	kluster_rest_metadata();
 	return question.rows;
 }
 

@@ -31,7 +31,7 @@
 /* The metadata server opens the gate of a backend that has been silent for this time. */
 #define SILENT_SECONDS 2
 
-/* It closes this connection after this time, because most sessions need it now and then, and all clusters share the server. */
+/* Its time-out between two uses; longer than any rest (quota.h). */
 #define IDLE_SECONDS 30
 
 /* In ms; shorter than a failover of the metadata server, whose new primary would not know the gate. */
@@ -154,7 +154,9 @@ kluster_open_gate(KlusterGate *gate)
 		return false;
 	}
 	gate->connection = NULL;
-	return in_time && !kluster_has_moved(connection);
+	in_time = in_time && !kluster_has_moved(connection);
+	kluster_rest(connection);
+	return in_time;
 }
 
 void

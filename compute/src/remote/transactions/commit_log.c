@@ -35,9 +35,13 @@
 #define SHORTEST_MILLISECONDS 5000L
 
 void
-kluster_open_commit_log(void)
+kluster_open_commit_log(bool has_ddl)
 {
-	KlusterConnection *connection = kluster_metadata_connection();
+	KlusterConnection *connection;
+
+	if (!has_ddl && kluster_has_decision_writer())
+		return;
+	connection = kluster_metadata_connection();
 
 	/* An unread result would block the connection for the decision. */
 	if (connection->in_reply)
@@ -142,39 +146,41 @@ try_to_find_out(const KlusterGlobalTransaction *transaction, const char *shards,
 	return decision;
 }
 
-typedef struct Writing
+bool
+kluster_write_commits(KlusterConnection *connection, const List *rows, TimestampTz until)
 {
-	KlusterConnection *connection;
-	TimestampTz until;
-} Writing;
-
-/* Inserts the decisions, and repeats that after a deadlock or a lock timeout, which leave nothing behind. */
-static bool
-insist_on_commits(const List *rows, void *argument)
-{
-	const Writing *writing = argument;
 	unsigned int code;
 
+	/* A deadlock or a lock timeout leaves nothing behind. */
 	do
-		code = insert_decisions(writing->connection, rows, "commit", writing->until);
-	while ((code == ER_LOCK_DEADLOCK || code == ER_LOCK_WAIT_TIMEOUT) &&
-		   GetCurrentTimestamp() < writing->until);
+		code = insert_decisions(connection, rows, "commit", until);
+	while ((code == ER_LOCK_DEADLOCK || code == ER_LOCK_WAIT_TIMEOUT) && GetCurrentTimestamp() < until);
 	if (code != 0 && code != ER_DUP_ENTRY)
-		kluster_drop(writing->connection);
+		kluster_drop(connection);
 	return code == 0;
 }
 
 /* The insert is a part of the MySQL transaction with the schema changes, so it is not repeated. */
 static bool
-commit_with_definitions(KlusterLogRow *row, const KlusterLogTransaction *ddl, const Writing *writing)
+commit_with_definitions(KlusterLogRow *row, const KlusterLogTransaction *ddl, TimestampTz until)
 {
+	KlusterConnection *connection = kluster_metadata_connection();
+
 	/* A new session lacks that transaction, and would commit the decision alone. */
-	if ((writing->connection->mysql->server_status & SERVER_STATUS_IN_TRANS) != 0 &&
-		insert_decisions(writing->connection, list_make1(row), "commit", writing->until) == 0 &&
-		ddl->commit(writing->until))
+	if ((connection->mysql->server_status & SERVER_STATUS_IN_TRANS) != 0 &&
+		insert_decisions(connection, list_make1(row), "commit", until) == 0 && ddl->commit(until))
 		return true;
-	kluster_drop(writing->connection);
+	kluster_drop(connection);
 	return false;
+}
+
+static bool
+commit_rows(KlusterLogRow *row, TimestampTz until)
+{
+	if (!kluster_has_decision_writer())
+		return kluster_write_commits(kluster_metadata_connection(), list_make1(row), until);
+	kluster_round_trips++;
+	return kluster_hand_over_decision(row);
 }
 
 KlusterDecision
@@ -183,12 +189,10 @@ kluster_decide_commit(const KlusterGlobalTransaction *transaction, const char *s
 {
 	long milliseconds = Max(kluster_failover_timeout * 1000L, SHORTEST_MILLISECONDS);
 	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), milliseconds);
-	Writing writing = {kluster_metadata_connection(), until};
 	KlusterLogRow row = {*transaction, shards};
 	KlusterDecision decision = KLUSTER_UNDECIDED;
 
-	if (ddl != NULL ? commit_with_definitions(&row, ddl, &writing)
-					: kluster_write_in_group(&row, insist_on_commits, &writing))
+	if (ddl != NULL ? commit_with_definitions(&row, ddl, until) : commit_rows(&row, until))
 		return KLUSTER_DECIDED_COMMIT;
 	for (;;)
 	{

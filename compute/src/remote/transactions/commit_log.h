@@ -8,6 +8,7 @@
 #include "datatype/timestamp.h"
 #include "lib/stringinfo.h"
 
+#include "remote/connection.h"
 #include "remote/statements/global_transaction.h"
 
 /*
@@ -39,7 +40,10 @@ typedef enum KlusterDecision
 extern void kluster_append_commit_log(StringInfo out);
 
 /* Checks that the metadata server answers before the shards prepare; raises an error if it does not. */
-extern void kluster_open_commit_log(void);
+extern void kluster_open_commit_log(bool has_ddl);
+
+/* Inserts all rows (KlusterLogRow) or none. Returns false unless they are certainly committed. */
+extern bool kluster_write_commits(KlusterConnection *connection, const List *rows, TimestampTz until);
 
 /*
  * Tries to record a commit and returns the decision, which may be an abort by the manager. `shards`: JSON

@@ -3,43 +3,31 @@
  */
 #include "postgres.h"
 
+#include "lib/ilist.h"
 #include "miscadmin.h"
 #include "pgstat.h"
 #include "storage/latch.h"
 #include "storage/lwlock.h"
 #include "storage/shmem.h"
-#include "utils/timestamp.h"
 
 #include "base/assertion.h"
-#include "base/compat.h"
+#include "base/clock.h"
 #include "base/shared_memory.h"
 #include "remote/transactions/decision_queue.h"
 
 #define TRANCHE "kluster decisions"
 
-/* Further sessions write alone. */
-#define PLACES 64
+/* In bytes; a session with a longer list of shards writes by itself. */
+#define SHARDS_ROOM 400
 
-/* In bytes; a transaction with a longer list of shards is written alone. */
-#define SHARDS_ROOM 96
-
-/* In ms; a writer that needs longer may be stopped, so nobody waits for it. Far less than the manager gives a prepared transaction. */
-#define PATIENCE_MILLISECONDS 100
-
-typedef enum State
-{
-	STATE_FREE,
-	STATE_WAITING,
-	STATE_TAKEN, /* a writer has the row */
-	STATE_WRITTEN,
-	STATE_UNKNOWN
-} State;
+/* In ms; a writer that needs longer may be stopped. Far less than the manager gives a prepared transaction. */
+#define PATIENCE_MILLISECONDS 1000
 
 typedef struct Place
 {
-	State state;
-	uint64 write; /* the number of the write that has taken it */
-	TimestampTz taken_at;
+	dlist_node node;
+	bool is_listed;
+	bool is_written;
 	Latch *latch;
 	KlusterGlobalTransaction transaction;
 	char shards[SHARDS_ROOM];
@@ -47,12 +35,13 @@ typedef struct Place
 
 typedef struct Queue
 {
-	uint64 writes;
-	TimestampTz writing_since; /* of the last write; 0: it has ended */
-	Place places[PLACES];
+	Latch *volatile writer; /* NULL: it is not ready */
+	dlist_head waiting;
+	dlist_head taken;
 } Queue;
 
 static Queue *queue = NULL;
+static Place *places = NULL;
 static LWLock *lock = NULL;
 
 static void
@@ -62,148 +51,138 @@ begin(void)
 
 	queue = ShmemInitStruct(TRANCHE, sizeof(Queue), &found);
 	lock = &GetNamedLWLockTranche(TRANCHE)->lock;
-	if (!found)
-		memset(queue, 0, sizeof(Queue));
+	if (found)
+		return;
+	queue->writer = NULL;
+	dlist_init(&queue->waiting);
+	dlist_init(&queue->taken);
 }
 
 void
 kluster_decision_queue_init(void)
 {
 	kluster_share(sizeof(Queue), TRANCHE, begin);
-}
-
-/* Also if the clock was set back. */
-static bool
-is_long_ago(TimestampTz moment)
-{
-	TimestampTz now = GetCurrentTimestamp();
-
-	return now < moment || TimestampDifferenceExceeds(moment, now, PATIENCE_MILLISECONDS);
-}
-
-static Place *
-find_place(State state)
-{
-	for (Place *place = queue->places; place < queue->places + PLACES; place++)
-		if (place->state == state)
-			return place;
-	return NULL;
-}
-
-/* Returns true, with the lock, if this session has to write. Otherwise `*is_written` has the outcome. The place is free in both cases. */
-static bool
-await_turn(Place *place, bool *is_written)
-{
-	bool has_turn;
-
-	for (;;)
-	{
-		has_turn = place->state == STATE_WAITING && is_long_ago(queue->writing_since);
-		*is_written = place->state == STATE_WRITTEN;
-		if (has_turn || *is_written || place->state == STATE_UNKNOWN ||
-			(place->state == STATE_TAKEN && is_long_ago(place->taken_at)))
-			break;
-		LWLockRelease(lock);
-		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, PATIENCE_MILLISECONDS,
-						 PG_WAIT_EXTENSION);
-		ResetLatch(MyLatch);
-		LWLockAcquire(lock, LW_EXCLUSIVE);
-	}
-	place->state = STATE_FREE;
-	if (!has_turn)
-		LWLockRelease(lock);
-	return has_turn;
-}
-
-/* Copies the waiting rows, and releases the lock. Returns their number. */
-static int
-begin_write(Place *taken, uint64 *write)
-{
-	int count = 0;
-
-	*write = ++queue->writes;
-	queue->writing_since = GetCurrentTimestamp();
-	for (Place *place; (place = find_place(STATE_WAITING)) != NULL;)
-	{
-		place->state = STATE_TAKEN;
-		place->write = *write;
-		place->taken_at = queue->writing_since;
-		taken[count++] = *place;
-	}
-	LWLockRelease(lock);
-	return count;
-}
-
-static void
-end_write(uint64 write, bool is_written)
-{
-	Latch *latches[PLACES];
-	int count = 0;
-	Place *next;
-
-	LWLockAcquire(lock, LW_EXCLUSIVE);
-	next = queue->writes == write ? find_place(STATE_WAITING) : NULL;
-	if (queue->writes == write)
-		queue->writing_since = 0;
-	for (Place *place = queue->places; place < queue->places + PLACES; place++)
-	{
-		if (place->state != STATE_TAKEN || place->write != write)
-			continue;
-		place->state = is_written ? STATE_WRITTEN : STATE_UNKNOWN;
-		latches[count++] = place->latch;
-	}
-	if (next != NULL)
-		latches[count++] = next->latch;
-	LWLockRelease(lock);
-	for (int i = 0; i < count; i++)
-		SetLatch(latches[i]);
-}
-
-static List *
-rows_of(const KlusterLogRow *own, const Place *taken, int count)
-{
-	List *rows = list_make1(unconstify(KlusterLogRow *, own));
-
-	for (int i = 0; i < count; i++)
-	{
-		KlusterLogRow *row = palloc(sizeof(KlusterLogRow));
-
-		*row = (KlusterLogRow){taken[i].transaction, taken[i].shards};
-		rows = lappend(rows, row);
-	}
-	return rows;
+	kluster_share_slots("kluster waiting decisions", sizeof(Place), (void **) &places);
 }
 
 bool
-kluster_write_in_group(const KlusterLogRow *row, bool (*write)(const List *rows, void *argument),
-					   void *argument)
+kluster_has_decision_writer(void)
 {
-	Place taken[PLACES];
-	Place *place;
-	volatile bool is_committed = false;
-	bool is_written;
-	uint64 number;
-	int count;
+	return queue->writer != NULL;
+}
 
-	KLUSTER_ASSERT(!INTERRUPTS_CAN_BE_PROCESSED());
+static void
+leave_queue(Place *place, bool is_written)
+{
+	dlist_delete(&place->node);
+	place->is_listed = false;
+	place->is_written = is_written;
+}
+
+static bool
+await_answer(Place *place)
+{
+	int64 begun = kluster_clock();
+	bool is_listed = true;
+
+	while (is_listed)
+	{
+		long left = PATIENCE_MILLISECONDS - kluster_age(begun);
+
+		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, Max(left, 0),
+						 PG_WAIT_EXTENSION);
+		ResetLatch(MyLatch);
+		LWLockAcquire(lock, LW_EXCLUSIVE);
+		if (place->is_listed && left <= 0)
+		{
+			leave_queue(place, false);
+			queue->writer = NULL;
+		}
+		is_listed = place->is_listed;
+		LWLockRelease(lock);
+	}
+	return place->is_written;
+}
+
+bool
+kluster_hand_over_decision(const KlusterLogRow *row)
+{
+	Place *place = &places[kluster_own_slot()];
+	Latch *writer;
+
+	KLUSTER_ASSERT(!INTERRUPTS_CAN_BE_PROCESSED() && !place->is_listed);
+	if (strlcpy(place->shards, row->shards, SHARDS_ROOM) >= SHARDS_ROOM)
+		return false;
+	place->transaction = row->transaction;
+	place->latch = MyLatch;
 	LWLockAcquire(lock, LW_EXCLUSIVE);
-	place = strlen(row->shards) < SHARDS_ROOM ? find_place(STATE_FREE) : NULL;
-	if (place != NULL)
+	writer = queue->writer;
+	place->is_listed = writer != NULL;
+	if (writer != NULL)
+		dlist_push_tail(&queue->waiting, &place->node);
+	LWLockRelease(lock);
+	if (writer == NULL)
+		return false;
+	SetLatch(writer);
+	return await_answer(place);
+}
+
+/* Each session is woken without the lock, which it needs first. */
+static void
+answer_all(dlist_head *list, bool are_written)
+{
+	for (;;)
 	{
-		*place = (Place){.state = STATE_WAITING, .latch = MyLatch, .transaction = row->transaction};
-		strlcpy(place->shards, row->shards, SHARDS_ROOM);
-		if (!await_turn(place, &is_written))
-			return is_written;
+		Latch *latch = NULL;
+
+		LWLockAcquire(lock, LW_EXCLUSIVE);
+		if (!dlist_is_empty(list))
+		{
+			Place *place = dlist_head_element(Place, node, list);
+
+			latch = place->latch;
+			leave_queue(place, are_written);
+		}
+		LWLockRelease(lock);
+		if (latch == NULL)
+			return;
+		SetLatch(latch);
 	}
-	count = begin_write(taken, &number);
-	PG_TRY();
+}
+
+void
+kluster_offer_writing(bool is_ready)
+{
+	queue->writer = is_ready ? MyLatch : NULL;
+	if (is_ready)
+		return;
+	answer_all(&queue->taken, false);
+	answer_all(&queue->waiting, false);
+}
+
+List *
+kluster_take_decisions(void)
+{
+	List *rows = NIL;
+
+	LWLockAcquire(lock, LW_EXCLUSIVE);
+	KLUSTER_ASSERT(dlist_is_empty(&queue->taken));
+	while (!dlist_is_empty(&queue->waiting))
 	{
-		is_committed = write(rows_of(row, taken, count), argument);
+		Place *place = dlist_head_element(Place, node, &queue->waiting);
+		KlusterLogRow *row = palloc(sizeof(KlusterLogRow));
+
+		*row = (KlusterLogRow){place->transaction, pstrdup(place->shards)};
+		rows = lappend(rows, row);
+		dlist_delete(&place->node);
+		dlist_push_tail(&queue->taken, &place->node);
 	}
-	PG_FINALLY();
-	{
-		end_write(number, is_committed);
-	}
-	PG_END_TRY();
-	return is_committed;
+	LWLockRelease(lock);
+	return rows;
+}
+
+void
+kluster_answer_decisions(bool are_written)
+{
+	answer_all(&queue->taken, are_written);
 }

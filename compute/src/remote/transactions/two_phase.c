@@ -355,7 +355,7 @@ commit_in_two_phases(List *writers, const KlusterLogTransaction *ddl)
 	char *shards = shard_list(writers);
 	KlusterDecision decision;
 
-	kluster_open_commit_log();
+	kluster_open_commit_log(ddl != NULL);
 	prepare_all(writers);
 	HOLD_INTERRUPTS();
 	decision = decide(writers, shards, ddl);

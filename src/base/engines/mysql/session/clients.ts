@@ -72,10 +72,15 @@ export async function disconnectOlder(session: SqlSession, users: readonly strin
   }
 }
 
+export const disconnect = (session: SqlSession, id: number): Promise<void> => kill(session, 'CONNECTION', id);
+
+/** Ends only the statement of a session. */
+export const interrupt = (session: SqlSession, id: number): Promise<void> => kill(session, 'QUERY', id);
+
 /** KILL accepts no parameters. ER_NO_SUCH_THREAD: the session has ended already. */
-export async function disconnect(session: SqlSession, id: number): Promise<void> {
+async function kill(session: SqlSession, what: 'CONNECTION' | 'QUERY', id: number): Promise<void> {
   try {
-    await session.query(`KILL CONNECTION ${String(Math.trunc(id))}`);
+    await session.query(`KILL ${what} ${String(Math.trunc(id))}`);
   } catch (error) {
     if (!(error instanceof EngineSqlError) || error.errno !== 1094) throw error;
   }

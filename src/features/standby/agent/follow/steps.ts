@@ -18,7 +18,7 @@ import type { SharedState } from '../../engines/mysql/position.ts';
 import { frameKinds, SpoolDamaged } from './frames.ts';
 import type { Log, Logs, ShardLog } from './logs.ts';
 
-export type Definitions = Pick<FollowedDefinitions, 'apply' | 'awaitReaders' | 'lastToken'>;
+export type Definitions = Pick<FollowedDefinitions, 'apply' | 'announce' | 'awaitReaders' | 'lastToken'>;
 
 export interface StepTools {
   readonly logs: Logs;
@@ -157,6 +157,7 @@ export class Steps {
       await commit.commit(changes, Math.floor(clocks.now() / 1e6), hasMetadata ? inMetadata : null);
       [this.#stored, this.#storedAt] = [shared, performance.now()];
       this.#transactions += parts.reduce((sum, { taken }) => sum + taken.committed.length, 0);
+      await definitions.announce(this.#tools.metadata);
     }
     this.#state = shared;
   }

@@ -4,6 +4,7 @@ import { disconnect } from '../../../../../base/engines/mysql/session/clients.ts
 import { numberOf, textOf, type SqlSession } from '../../../../../base/engines/sql.ts';
 import { followedNode } from '../../../core/metadata-log.ts';
 import { newestEntry, type DefinitionTarget } from './apply-changes.ts';
+import { wakeReaders } from './wake-readers.ts';
 
 export interface ReaderWait {
   /** With the account of the standby's compute nodes, outside of a transaction. */
@@ -68,6 +69,7 @@ export async function awaitReaders(target: DefinitionTarget, wait: ReaderWait): 
     if (orderedAt === null && waited >= wait.patienceMs) {
       orderedAt = waited;
       await orderCancel(metadata, target);
+      await wakeReaders(metadata, target.cluster);
     }
     const isOver = orderedAt !== null && waited > orderedAt + graceMs;
     for (const { id, isLost } of late)

@@ -3,6 +3,7 @@ import type { MetadataChange, MetadataTransaction } from '../../../core/metadata
 import { applyChanges, type DefinitionTarget } from './apply-changes.ts';
 import { awaitReaders, type ReaderWait } from './await-readers.ts';
 import { lastTokenIn } from './last-token.ts';
+import { wakeReaders } from './wake-readers.ts';
 
 const concernsReaders = (change: MetadataChange): boolean =>
   change.kind === 'intent' || (change.kind === 'entry' && change.entry.objtype !== 'seq');
@@ -12,6 +13,7 @@ export class FollowedDefinitions {
   readonly #target: DefinitionTarget;
   /** A former follower may have ended before its wait. */
   #mustWait = true;
+  #hasNews = false;
 
   constructor(target: DefinitionTarget) {
     this.#target = target;
@@ -24,7 +26,14 @@ export class FollowedDefinitions {
     this.#mustWait ||= transactions.some(
       (one) => one.position.gtids !== null && one.changes.some(concernsReaders),
     );
+    this.#hasNews ||= changes.some(({ kind }) => kind !== 'sequence');
     await applyChanges(session, this.#target, changes);
+  }
+
+  /** Call it after the commit of a round. It sends nothing unless there were locks or DDL. */
+  async announce(session: SqlSession): Promise<void> {
+    if (this.#hasNews) await wakeReaders(session, this.#target.cluster);
+    this.#hasNews = false;
   }
 
   /** The last transaction in the standby's DDL log; null: none. It is the `token` of the applied position, unless commits were lost. */
