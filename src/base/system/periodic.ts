@@ -1,4 +1,8 @@
 import { pause } from '../core/timing.ts';
+import type { Bell } from './bell.ts';
+
+/** In ms. Work that waits for a bell also runs after this time, because other programs can change things without a ring. */
+export const fallbackMs = 60_000;
 
 export interface PeriodicWork {
   /**
@@ -8,6 +12,10 @@ export interface PeriodicWork {
   readonly intervalMs: number | ((tookMs: number) => number);
   /** In ms, before the first run. Default: one interval. */
   readonly firstMs?: number;
+  /** After the interval, the next run also waits until this has rung since the last one began, or for `fallbackMs`. */
+  readonly wokenBy?: Bell;
+  /** Whether the last run has left work, so that the next one needs no ring. A failed run always has. */
+  readonly hasMore?: () => boolean;
   /** The signal is aborted by `stop`. */
   readonly work: (signal: AbortSignal) => Promise<void>;
   /** Gets each error of `work`, except those after `stop`. Without it, `work` must handle all its errors. */
@@ -20,7 +28,14 @@ export interface Periodic {
 }
 
 /** Repeats work until it is stopped. For checks of many objects, each at its own pace, there is `WatchLoop`. */
-export function startPeriodic({ intervalMs, firstMs, work, failed }: PeriodicWork): Periodic {
+export function startPeriodic({
+  intervalMs,
+  firstMs,
+  wokenBy,
+  hasMore,
+  work,
+  failed,
+}: PeriodicWork): Periodic {
   const after = typeof intervalMs === 'number' ? () => intervalMs : intervalMs;
   const stopped = new AbortController();
   const { signal } = stopped;
@@ -28,14 +43,18 @@ export function startPeriodic({ intervalMs, firstMs, work, failed }: PeriodicWor
     if (firstMs !== 0) await pause(firstMs ?? after(0), signal);
     while (!signal.aborted) {
       const began = performance.now();
+      const rings = wokenBy?.rings ?? 0;
+      let isDone = false;
       try {
         await work(signal);
+        isDone = hasMore?.() !== true;
       } catch (error) {
         if (signal.aborted) return;
         if (failed === undefined) throw error;
         failed(error);
       }
       await pause(after(performance.now() - began), signal);
+      if (isDone) await wokenBy?.pause(rings, fallbackMs, signal);
     }
   };
   const running = run();

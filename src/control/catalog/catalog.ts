@@ -1,3 +1,4 @@
+import { Remembered } from './database/changes.ts';
 import { AlarmTargets } from './history/alarm-targets.ts';
 import { Alarms } from './history/alarms.ts';
 import { Agents } from './nodes/agents.ts';
@@ -19,7 +20,7 @@ import { pausedMoves } from './moves/paused-moves.ts';
 import type { MetadataDatabase } from './database/database.ts';
 import { Failovers } from './failovers.ts';
 import { formerTables } from './moves/former-tables.ts';
-import { shardId, type ClusterId } from '../../base/core/ids.ts';
+import { shardId, type ClusterId, type ComputeNodeId, type ShardId } from '../../base/core/ids.ts';
 import { Imports } from './imports/imports.ts';
 import { InstallationEvents } from './history/installation-events.ts';
 import { InstanceRecords } from './nodes/instances.ts';
@@ -35,12 +36,12 @@ import { PendingRemovals } from './nodes/pending-removals.ts';
 import { Ports } from './nodes/ports.ts';
 import { Proxies } from './nodes/proxies.ts';
 import { shardKinds } from './shard-kinds/registry.ts';
-import { ShardRecords } from './shard-records.ts';
+import { ShardRecords, type ShardRecord } from './shard-records.ts';
 import { Shards } from './nodes/shards.ts';
 import { Sides } from './pairs/sides.ts';
 import { StorageNodes, type StorageNodeFilter } from './nodes/storage-nodes.ts';
 import { TableBackups } from './backups/table-backups.ts';
-import { Topologies } from './topology.ts';
+import { Topologies, type WantedTopology } from './topology.ts';
 import { TopologyLog, TopologySnapshots } from './history/topology-snapshots.ts';
 import { waysBack } from './moves/ways-back.ts';
 import { Tokens } from './trust/tokens.ts';
@@ -97,6 +98,11 @@ export class Catalog {
   readonly topologies: Topologies;
   /** Each shard with its nodes and their accounts. */
   readonly shardRecords: ShardRecords;
+  /** The same for routine work of the leader. Failovers need `shardRecords`, because parts of a record depend on the time. */
+  readonly rememberedShards: Remembered<ShardId, ShardRecord | undefined>;
+  readonly rememberedTopologies: Remembered<ComputeNodeId, WantedTopology>;
+  /** This catalog on the connections of `MetadataDatabase.forRepairs`. */
+  readonly forRepairs: () => Catalog;
 
   /**
    * `key`: encrypts the passwords in the catalog. `outside`: the record of the metadata cluster; not needed
@@ -105,11 +111,12 @@ export class Catalog {
   constructor(
     database: MetadataDatabase,
     key: string,
-    outside: OutsideRecord = nothingOutside,
+    outside: OutsideRecord | MetadataCluster = nothingOutside,
     tlsOf?: TlsOf,
   ) {
     this.database = database;
-    this.metadataCluster = new MetadataCluster(outside, key, tlsOf);
+    this.metadataCluster =
+      outside instanceof MetadataCluster ? outside : new MetadataCluster(outside, key, tlsOf);
     this.clusterLogs = new ClusterLogs(database);
     this.computeAccess = new ComputeAccess(database);
     this.clusters = new Clusters(database, {
@@ -126,6 +133,13 @@ export class Catalog {
     this.credentials = new Credentials(database, key, tlsOf);
     this.topologies = new Topologies(this.credentials, this.metadataNodes, database.name);
     this.shardRecords = new ShardRecords(shardKinds.map((open) => open(this)));
+    this.rememberedShards = new Remembered(database.changes, (id, signal) =>
+      this.shardRecords.find(id, signal),
+    );
+    this.rememberedTopologies = new Remembered(database.changes, (id, signal) =>
+      database.read((sql) => this.topologies.wanted(sql, id), signal),
+    );
+    this.forRepairs = () => new Catalog(database.forRepairs(), key, this.metadataCluster, tlsOf);
   }
 
   readStorageNodes(filter: StorageNodeFilter, signal?: AbortSignal): Promise<readonly StorageNode[]> {

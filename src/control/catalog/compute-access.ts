@@ -50,6 +50,8 @@ const definitionTables = {
 /** Exists only since this version, so accounts of earlier versions lack it. */
 const newestTable = 'kluster_ddl_snapshots';
 
+const procedures = ['kluster_set_ro_weights', 'kluster_wake_manager'] as const;
+
 const anyHost = '%';
 const definitionWaitSeconds = 5;
 
@@ -119,15 +121,17 @@ export class ComputeAccess {
     }, signal);
   }
 
-  /** Gives accounts of earlier versions access to tables that did not exist then. */
+  /** Gives accounts of earlier versions access to tables and procedures that did not exist then. */
   async widen(signal?: AbortSignal): Promise<void> {
     const lacking = await this.database.administer(
       (session) =>
         session.rows(
           `SELECT SUBSTRING_INDEX(SUBSTRING(GRANTEE, 2), '''@', 1) AS user FROM information_schema.TABLE_PRIVILEGES
             WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME IN ('kluster_ddl_progress', ?)
-            GROUP BY GRANTEE HAVING SUM(TABLE_NAME = ?) = 0`,
-          [newestTable, newestTable],
+            GROUP BY GRANTEE HAVING SUM(TABLE_NAME = ?) = 0 OR CAST(user AS BINARY) NOT IN (
+              SELECT CAST(granted.User AS BINARY) FROM mysql.procs_priv AS granted
+               WHERE Db = DATABASE() AND FIND_IN_SET(Routine_name, ?) GROUP BY granted.User HAVING COUNT(*) = ?)`,
+          [newestTable, newestTable, procedures.join(), procedures.length],
         ),
       signal,
     );
@@ -149,7 +153,8 @@ export class ComputeAccess {
 
   private async grantTables(session: SqlSession, account: string): Promise<void> {
     // First, because the newest table shows that an account has everything.
-    await session.query(`GRANT EXECUTE ON PROCEDURE ${this.on('kluster_set_ro_weights')} TO ${account}`);
+    for (const procedure of procedures)
+      await session.query(`GRANT EXECUTE ON PROCEDURE ${this.on(procedure)} TO ${account}`);
     for (const [table, privileges] of Object.entries(definitionTables))
       await session.query(`GRANT ${privileges} ON ${this.on(table)} TO ${account}`);
   }

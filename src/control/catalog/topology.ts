@@ -17,6 +17,8 @@ export interface WantedTopology {
   readonly at: HostPort;
   readonly status: NodeStatus;
   readonly access: NodeAccess;
+  /** Whether the catalog knows that the compute node has this version. */
+  readonly isApplied: boolean;
 }
 
 /** Which version of the topology a compute node has. */
@@ -66,7 +68,9 @@ export class Topologies {
     const comp = await firstRow(
       sql,
       `SELECT comp.db_cluster_id, comp.name, comp.hostaddr, comp.port, comp.status,
-              cluster.name AS cluster_name, wanted.generation, ${closureColumns}
+              cluster.name AS cluster_name, wanted.generation, ${closureColumns},
+              EXISTS (SELECT 1 FROM kluster_topology_applied AS applied
+                       WHERE applied.comp_node_id = comp.id AND applied.generation >= wanted.generation) AS is_applied
          FROM comp_nodes AS comp
          JOIN db_clusters AS cluster ON cluster.id = comp.db_cluster_id
          JOIN kluster_topology AS wanted ON wanted.cluster_id = comp.db_cluster_id
@@ -99,6 +103,7 @@ export class Topologies {
       at: { hostaddr: textOf(comp, 'hostaddr'), port: numberOf(comp, 'port') },
       status: oneOf(comp, 'status', nodeStatuses),
       access,
+      isApplied: numberOf(comp, 'is_applied') === 1,
     };
   }
 

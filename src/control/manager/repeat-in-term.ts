@@ -19,6 +19,28 @@ export function repeatInTerm(
   resources.add(name, () => periodic.stop());
 }
 
+interface WorkOnChanges {
+  readonly name: string;
+  /** In ms; the least time between two runs. */
+  readonly intervalMs: number;
+  /** Returns whether it must run again even if nothing changes. */
+  readonly work: (signal: AbortSignal) => Promise<boolean>;
+}
+
+/** Runs work at once, and then after each change of the catalog. */
+export function repeatOnChanges(
+  services: Pick<Services, 'catalog' | 'logger'>,
+  given: WorkOnChanges,
+  resources: Resources,
+): void {
+  let hasMore = false;
+  const work = async (signal: AbortSignal): Promise<void> => {
+    hasMore = await given.work(signal);
+  };
+  const wokenBy = services.catalog.database.changes;
+  repeatInTerm(services, { ...given, work, firstMs: 0, wokenBy, hasMore: () => hasMore }, resources);
+}
+
 interface Startable {
   start(): void;
   stop(): Promise<void>;

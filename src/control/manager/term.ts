@@ -1,6 +1,9 @@
 import type { Logger } from 'pino';
+import { fallbackMs } from '../../base/system/periodic.ts';
 import { Catalog } from '../catalog/catalog.ts';
+import { Remembered } from '../catalog/database/changes.ts';
 import type { MetadataDatabase } from '../catalog/database/database.ts';
+import { listenForChanges } from '../catalog/database/listener.ts';
 import { giveMissingAccess } from '../catalog/missing-access.ts';
 import type { OutsideRecord } from '../catalog/outside-record.ts';
 import { AgentClients } from '../../base/client/agent.ts';
@@ -8,7 +11,6 @@ import { errorText, KlusterError } from '../../base/core/errors/kluster-error.ts
 import { colonAddress, sameAddress, type HostPort, type Shard } from '../../base/core/model.ts';
 import type { Topology } from '../../base/core/api/replay-topology.ts';
 import { whenAborted } from '../../base/core/timing.ts';
-import { startPeriodic } from '../../base/system/periodic.ts';
 import type { InstallationAuthority } from '../catalog/trust/installation-authority.ts';
 import type { KnownServers } from '../catalog/trust/known-servers.ts';
 import type { MachineSecret } from '../catalog/trust/machine-secret.ts';
@@ -22,7 +24,7 @@ import { isStaleEpoch, type JobChange } from '../jobs/environment.ts';
 import type { Services, ShardDiagnosis } from '../jobs/services.ts';
 import type { LeaderLease } from '../leadership/leader-lease.ts';
 import { knownManagers } from '../missions/raft/known-managers.ts';
-import { readTopology } from '../queries/cluster-map.ts';
+import { readTopology, recordedTopology } from '../queries/cluster-map.ts';
 import { managementNow } from '../queries/management.ts';
 import { startAlarmMessages } from './alarms/alarm-messages.ts';
 import { startAlarms } from './alarms/alarm-watch.ts';
@@ -74,9 +76,6 @@ export interface TermOptions extends ManagerParts {
   readonly leaderLease?: LeaderLease;
 }
 
-/** In ms; how often an idle manager checks whether it still leads. */
-const confirmMs = 2000;
-
 /**
  * One term of this manager as leader: its epoch, jobs, health checks and retention. Each term has its own
  * handles for the catalog and the agents, which carry its epoch. So late work of an old term cannot change
@@ -115,10 +114,15 @@ export class Term {
       },
     });
     this.events = new EventLog({ catalog, logger, onLostLeadership: (error) => this.#lose(error) });
+    const recorded = new Remembered(
+      database.changes,
+      (_: null, signal) => recordedTopology(catalog, signal),
+      fallbackMs,
+    );
     this.#topologyWatch = new TopologyWatch({
       log: this.events,
       logger,
-      read: (signal) => readTopology(this.services, signal),
+      read: async (signal) => readTopology(this.services, signal, await recorded.get(null, signal)),
       keep: (topology, signal) =>
         database.write((sql) => catalog.topologySnapshots.add(sql, { at: new Date(), topology }), signal),
     });
@@ -126,6 +130,7 @@ export class Term {
       ...options,
       catalog,
       agents,
+      changes: database.changes,
       failover: config.failover,
       lostMachine: options.leaderLease?.formerLeader,
       metadataAccount: options.metadata.management,
@@ -260,6 +265,7 @@ export class Term {
     for (const work of this.#options.features.flatMap(({ beforeRepairs = [] }) => beforeRepairs))
       await this.#withStartRetries(() => work({ services: this.services, signal: this.lost }));
     startWatches([['shard watch', this.#watches.shardWatch]], this.#resources);
+    this.#listen();
     this.#resources.add('watch of the topology', () => this.#topologyWatch.stop());
     onLeading();
     await Promise.all([
@@ -294,7 +300,6 @@ export class Term {
     this.#clock.mark('jobs resumed');
     this.#resources.add('jobs', () => this.jobs.stop());
     this.#startLoops();
-    this.#confirmLeadership();
   }
 
   async #giveMissingAccess(): Promise<void> {
@@ -334,6 +339,7 @@ export class Term {
       ...this.#options,
       services,
       resources: this.#resources,
+      changes: services.catalog.database.changes,
       onLostLeadership: (error) => this.#lose(error),
       onJobChange: (listener) => this.#jobListeners.push(listener),
     };
@@ -353,6 +359,7 @@ export class Term {
 
   #noteJob(change: JobChange): void {
     this.#options.jobMetrics.note(change);
+    if (change.events.some(({ type }) => type === 'job')) this.services.catalog.database.changes.ring();
     this.events.add(jobChanges(change));
     this.#topologyWatch.ring();
     for (const listener of this.#jobListeners) listener(change);
@@ -365,19 +372,11 @@ export class Term {
     this.#topologyWatch.ring();
   }
 
-  /** Health checks and jobs notice a lost term only at their next write, which may be hours later. */
-  #confirmLeadership(): void {
-    const { database } = this.services.catalog;
-    const confirming = startPeriodic({
-      intervalMs: confirmMs,
-      work: async (signal) => {
-        if (!this.lost.aborted) await database.write(() => Promise.resolve(), signal);
-      },
-      failed: (error) => {
-        if (isStaleEpoch(error)) this.#lose(error);
-      },
+  #listen(): void {
+    const listener = listenForChanges(this.services.catalog.database, (error) => {
+      if (isStaleEpoch(error)) this.#lose(error);
     });
-    this.#resources.add('renewal of the leadership', () => confirming.stop());
+    this.#resources.add('listener for changes', () => listener.stop());
   }
 
   #lose(reason: unknown): void {

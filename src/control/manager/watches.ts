@@ -1,4 +1,5 @@
 import type { Logger } from 'pino';
+import type { Bell } from '../../base/system/bell.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Credential } from '../catalog/trust/credentials.ts';
 import type { InstallationAuthority } from '../catalog/trust/installation-authority.ts';
@@ -37,6 +38,7 @@ export interface Watches {
 export function makeWatches(given: {
   readonly catalog: Catalog;
   readonly agents: AgentClients;
+  readonly changes?: Bell;
   readonly logger: Logger;
   /** Measures whether the checks keep their intervals. */
   readonly metrics: WatchMetrics;
@@ -63,9 +65,10 @@ export function makeWatches(given: {
     cautiousMs: cautiousSeconds === undefined ? defaultFailoverPolicy.cautiousMs : cautiousSeconds * 1000,
   };
   const onNewResult = (): void => given.onReport();
+  const catalog = given.catalog.forRepairs();
   const shardWatch = new ShardWatches(
-    given.catalog.shardRecords.kinds,
-    (kind) => new ShardWatch({ ...given, kind, report, failoverPolicy, onNewResult }),
+    catalog.shardRecords.kinds,
+    (kind) => new ShardWatch({ ...given, catalog, kind, report, failoverPolicy, onNewResult }),
   );
   const computeWatch = new ComputeWatch(given);
   const inDoubtWatch = new InDoubtWatch({ ...given, report });

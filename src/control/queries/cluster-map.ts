@@ -1,3 +1,4 @@
+import type { Catalog } from '../catalog/catalog.ts';
 import { suspendedUntil, type NoSwitch } from '../catalog/noswitch.ts';
 import type { InstanceView } from '../../base/core/agent-protocol.ts';
 import { groupBy } from '../../base/core/group-by.ts';
@@ -27,23 +28,38 @@ import { readPairs } from './pairs.ts';
 
 type Needed = Pick<Services, 'catalog' | 'liveness' | 'shards'>;
 
+/** The part of the topology that changes only with the catalog, and not with the time. */
+interface RecordedTopology {
+  readonly trees: readonly ClusterTree[];
+  readonly machines: readonly Machine[];
+}
+
+export async function recordedTopology(catalog: Catalog, signal: AbortSignal): Promise<RecordedTopology> {
+  const [trees, machines] = await Promise.all([
+    clusterTrees(catalog, signal),
+    catalog.database.peek((sql) => catalog.machines.list(sql), signal),
+  ]);
+  return { trees, machines };
+}
+
 /**
  * All machines and clusters, from the catalog and the last reports of agents and health checks. It does not
  * contact any server, so unreachable machines cause no delay.
  */
-export async function readTopology(services: Needed, signal: AbortSignal): Promise<Topology> {
+export async function readTopology(
+  services: Needed,
+  signal: AbortSignal,
+  recorded?: RecordedTopology,
+): Promise<Topology> {
   const { catalog } = services;
-  const [trees, { machines, ...known }] = await Promise.all([
-    clusterTrees(catalog, signal),
-    catalog.database.read(
-      async (sql) => ({
-        machines: await catalog.machines.list(sql),
-        suspensions: await catalog.noSwitches.list(sql, null),
-        pairs: await readPairs(catalog, sql),
-      }),
-      signal,
-    ),
-  ]);
+  const { trees, machines } = recorded ?? (await recordedTopology(catalog, signal));
+  const known = await catalog.database.peek(
+    async (sql) => ({
+      suspensions: await catalog.noSwitches.list(sql, null),
+      pairs: await readPairs(catalog, sql),
+    }),
+    signal,
+  );
   return {
     machines: machineMap(services, machines, trees),
     clusters: trees.map((tree) => knownCluster(services, tree, known)),

@@ -17,7 +17,7 @@ export async function metadataNow(
 ): Promise<MetadataNow> {
   const record = await catalog.metadataCluster.read(signal);
   if (record !== undefined) return { mode: metadataMode(record), nodes: record.nodes };
-  return catalog.database.read(
+  return catalog.database.peek(
     async (sql) => ({
       mode: await catalog.metadataNodes.mode(sql),
       nodes: await catalog.metadataNodes.list(sql),

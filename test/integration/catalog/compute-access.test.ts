@@ -66,6 +66,7 @@ const laterTables = [
   'kluster_closure',
   'kluster_ddl_snapshots',
 ];
+const laterProcedures = ['kluster_set_ro_weights', 'kluster_wake_manager'];
 const laterColumns = `token cluster_id source_shard target_shard table_name user_name
   comp_id pid db_name mailbox state phase rows_done rows_total started_at seen_at`.split(/\s+/u);
 const tables = ['kluster_ddl_intents', 'kluster_ddl_progress', 'kluster_shared_sequences'] as const;
@@ -97,7 +98,7 @@ beforeAll(async () => {
     await session.query(
       'CREATE TABLE kluster_closed_clusters (cluster_id int, refuses text, reason text, hint text)',
     );
-    await session.query('CREATE PROCEDURE kluster_set_ro_weights() DO 1');
+    for (const name of laterProcedures) await session.query(`CREATE PROCEDURE ${name}() DO 1`);
   });
   const made: MadeCluster[] = [];
   for (const name of ['own', 'neighbour'])
@@ -123,7 +124,7 @@ beforeAll(async () => {
   });
   await database.define(async (session) => {
     await session.query(`DROP TABLE kluster_closed_clusters, ${laterTables.join(', ')}`);
-    await session.query('DROP PROCEDURE kluster_set_ro_weights');
+    for (const name of laterProcedures) await session.query(`DROP PROCEDURE ${name}`);
   });
   await migrate(database);
   await database.define(async (session) => {

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import { connectionLimit } from '../../../src/base/engines/mysql/variables/sizes.ts';
 import { MetadataDatabase } from '../../../src/control/catalog/database/database.ts';
 import { isDuplicate } from '../../../src/control/catalog/database/metadata-error.ts';
 import { dateOf } from '../../../src/control/catalog/database/columns.ts';
@@ -214,6 +215,23 @@ describe('connections', () => {
       });
       expect(ids).not.toContain(await connectionId(quiet));
     }
+  });
+
+  it('for repairs work while all others are busy, and the server accepts no more', async () => {
+    const crowded = server.another({ connectionLimit: 1 });
+    await crowded.keepReserve(AbortSignal.timeout(20_000));
+    const ids = await crowded.read(() =>
+      database.administer(async (session) => {
+        const limit = await connectionLimit(session);
+        await session.query('SET GLOBAL max_connections = 1');
+        try {
+          return await Promise.all(Array.from({ length: 30 }, () => connectionId(crowded.forRepairs())));
+        } finally {
+          await session.execute('SET GLOBAL max_connections = CAST(? AS UNSIGNED)', [limit]);
+        }
+      }),
+    );
+    expect(new Set(ids).size).toBe(5);
   });
 
   it('are also replaced for a read without a transaction, and freed after its error', async () => {

@@ -3,6 +3,7 @@ import type { ComputeNode, StorageNode } from '../../../src/base/core/model.ts';
 import { readShardIdentity } from '../../../src/base/engines/postgres/shards.ts';
 import { numberOf, textOf } from '../../../src/base/engines/sql.ts';
 import { CatalogProbe, eventually, type ProbedShard } from '../../support/catalog/catalog-probe.ts';
+import { loadOfManagement } from '../../support/catalog/metadata-load.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { onMetadata } from '../../support/nothing-left.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
@@ -74,6 +75,31 @@ const control = (at: StorageNode | ComputeNode, verb: string) =>
     control: verb,
     cluster_id: String(id),
   });
+
+describe('an idle manager', () => {
+  it('sends at most ten statements a second to the metadata server, on open connections', async () => {
+    // The loops still read what the creation of the cluster has changed.
+    await eventually(async () => {
+      const { perSecond, connections, statements } = await loadOfManagement(probe, 5000);
+      expect(perSecond, statements).toBeLessThanOrEqual(10);
+      expect(connections, statements).toBe(0);
+    });
+  });
+
+  it('is woken by a request of a compute node', async () => {
+    const kills = () =>
+      probe
+        .onMetadata((session) => session.query("SHOW GLOBAL STATUS LIKE 'Com_kill'"))
+        .then(([row = {}]) => numberOf(row, 'Value'));
+    const before = await kills();
+    await probe.onCompute(
+      await comp(),
+      (session) => session.query('UPDATE pg_shard_node SET ro_weight = 3'),
+      'compute_superuser',
+    );
+    expect(await kills()).toBeGreaterThan(before);
+  });
+});
 
 describe('a compute node that runs but cannot read a shard', { timeout: 180_000 }, () => {
   it('is inactive until it can, also after topology changes and restarts', async () => {

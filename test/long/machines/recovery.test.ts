@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { shutDownInstances } from '../../../src/agent/instances/shut-down.ts';
 import type { HostPort, StorageNode } from '../../../src/base/core/model.ts';
 import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
-import { readShardIdentity, readStorageRoute } from '../../../src/base/engines/postgres/shards.ts';
+import { readShardIdentity, readStorageRoutes } from '../../../src/base/engines/postgres/shards.ts';
 import { textOf } from '../../../src/base/engines/sql.ts';
 import {
   CatalogProbe,
@@ -140,7 +140,7 @@ async function expectComputeServes(cluster: ProbedCluster): Promise<void> {
     comp,
     async (session) => ({
       identity: await readShardIdentity(session, 'shard_1'),
-      route: await readStorageRoute(session, 'shard_1'),
+      route: (await readStorageRoutes(session)).get('shard_1'),
     }),
     'compute_superuser',
   );

@@ -622,6 +622,7 @@ kluster_store_request_move(uint64 token, uint32 from, const char *to, const char
 		kluster_metadata_table(MOVE_REQUESTS), token, kluster_topology()->cluster_id, from,
 		kluster_literal(to), kluster_literal(table_name),
 		kluster_literal(GetUserNameFromId(GetUserId(), false))));
+	kluster_wake_manager();
 }
 
 KlusterMoveState

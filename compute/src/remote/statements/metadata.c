@@ -3,11 +3,17 @@
  */
 #include "postgres.h"
 
+#include "utils/timestamp.h"
+
 #include "base/quote.h"
 #include "remote/connections/state.h"
+#include "remote/connections/settle.h"
+#include "remote/connections/wire.h"
 #include "remote/statements/contention.h"
 #include "remote/statements/metadata.h"
 #include "topology/topology.h"
+
+#define WAKE_MILLISECONDS 10000
 
 typedef struct Question
 {
@@ -143,6 +149,17 @@ uint64
 kluster_metadata_number(const char *sql)
 {
 	return kluster_number_of(kluster_metadata_value(sql));
+}
+
+void
+kluster_wake_manager(void)
+{
+	KlusterConnection *connection = kluster_metadata_connection();
+	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), WAKE_MILLISECONDS);
+	char *sql = psprintf("CALL %s()", kluster_metadata_table("kluster_wake_manager"));
+
+	if (!kluster_try_execute(connection, sql, until))
+		kluster_settle(connection, until);
 }
 
 bool

@@ -37,6 +37,9 @@ extern List *kluster_metadata_rows(const char *sql);
 extern char *kluster_metadata_value(const char *sql);
 extern uint64 kluster_metadata_number(const char *sql);
 
+/* Tells the manager that a request was committed. A failure does no harm: the manager also polls, and earlier ones only do that. */
+extern void kluster_wake_manager(void);
+
 /* Can this compute node use the table or view? An earlier manager has not created it, or has not granted it. */
 extern bool kluster_metadata_has(const char *name);
 

@@ -22,6 +22,7 @@
 #include "base/settings.h"
 #include "base/caught.h"
 #include "remote/connection.h"
+#include "remote/statements/metadata.h"
 #include "remote/statements/progress.h"
 #include "topology/topology.h"
 
@@ -112,6 +113,7 @@ insert_row(void)
 			TimestampDifferenceMilliseconds(progress.begun, GetCurrentTimestamp()) * 1000),
 		NULL);
 	progress.has_row = true;
+	kluster_wake_manager();
 }
 
 static void

@@ -98,6 +98,7 @@ kluster_store_weights(PG_FUNCTION_ARGS)
 						 weights.values[i]);
 	(void) kluster_metadata_execute(
 		psprintf("CALL %s(JSON_OBJECT(%s))", kluster_metadata_table("kluster_set_ro_weights"), pairs.data));
+	kluster_wake_manager();
 	await_arrival(&weights);
 	PG_RETURN_VOID();
 }

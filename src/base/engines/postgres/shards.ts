@@ -11,13 +11,6 @@ import { numberOf, textOf, textOrNull, type SqlRow, type SqlSession } from '../s
 const selectIdentity = 'SELECT cluster_name, shard_name FROM kunlun_sysdb.cluster_info';
 
 /**
- * The MySQL server that the compute node uses for this shard; null if the shard is unknown or has no primary.
- */
-export async function readStorageRoute(session: SqlSession, name: string): Promise<HostPort | null> {
-  return (await readStorageRoutes(session)).get(name) ?? null;
-}
-
-/**
  * The MySQL server that the compute node uses for each shard, by shard name; null for a shard without a
  * primary.
  */

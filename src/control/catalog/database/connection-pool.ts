@@ -1,5 +1,7 @@
 import { sameAddress, type HostPort } from '../../../base/core/model.ts';
+import { pause } from '../../../base/core/timing.ts';
 import { closeMysql, openMysql, type MysqlLink } from '../../../base/engines/mysql/session/connection.ts';
+import { EngineSqlError } from '../../../base/engines/sql-error.ts';
 import type { SqlAddress } from '../../../base/engines/sql.ts';
 import { MetadataError } from './metadata-error.ts';
 
@@ -12,6 +14,11 @@ interface PoolOptions {
   /** Prepares a new connection. */
   readonly prepare: (link: MysqlLink, signal: AbortSignal) => Promise<void>;
 }
+
+const fullPollMs = 5;
+
+/** ER_CON_COUNT_ERROR: the server has reached its max_connections. */
+const isFull = (error: unknown): boolean => error instanceof EngineSqlError && error.errno === 1040;
 
 interface Lease {
   readonly link: MysqlLink;
@@ -85,10 +92,29 @@ export class ConnectionPool {
     this.refuseWhenClosed();
     if (this.slots < this.options.limit) this.slots += 1;
     else await this.turn(signal);
-    const idle = this.takeIdle();
-    if (idle === undefined) return { link: await this.open(signal), reused: false };
-    this.used.add(idle);
-    return { link: idle, reused: true };
+    try {
+      return this.reuse() ?? { link: await this.open(signal), reused: false };
+    } catch (error) {
+      const lease = isFull(error) ? await this.awaitOpenOne(signal) : undefined;
+      if (lease !== undefined) return lease;
+      this.freeSlot();
+      throw error;
+    }
+  }
+
+  /** Opens connections until there are `count`, or until the server accepts no more. */
+  async keepOpen(count: number, signal: AbortSignal): Promise<void> {
+    this.idle.push(...this.idle.splice(0).filter((link) => link.isOpen()));
+    for (let missing = count - this.slots - this.idle.length; missing > 0; missing -= 1) {
+      this.slots += 1;
+      try {
+        this.release(await this.open(signal));
+      } catch (error) {
+        this.freeSlot();
+        if (isFull(error)) return;
+        throw error;
+      }
+    }
   }
 
   release(link: MysqlLink): void {
@@ -120,32 +146,40 @@ export class ConnectionPool {
     for (const link of this.used) link.cut();
   }
 
-  private takeIdle(): MysqlLink | undefined {
+  /** Undefined if no connection becomes free in time. */
+  private async awaitOpenOne(signal: AbortSignal): Promise<Lease | undefined> {
+    const deadline = performance.now() + this.options.waitMs;
+    for (;;) {
+      const lease = this.reuse();
+      if (lease !== undefined || this.used.size === 0 || signal.aborted || performance.now() > deadline)
+        return lease;
+      await pause(fullPollMs, signal);
+    }
+  }
+
+  private reuse(): Lease | undefined {
     // Reuses the newest connection, so that the server closes the idle ones and the pool shrinks.
     for (let link = this.idle.pop(); link !== undefined; link = this.idle.pop()) {
-      if (link.isOpen()) return link;
+      if (!link.isOpen()) continue;
+      this.used.add(link);
+      return { link, reused: true };
     }
     return undefined;
   }
 
   private async open(signal: AbortSignal): Promise<MysqlLink> {
+    const address = this.at;
+    const link = await openMysql(address, signal);
     try {
-      const address = this.at;
-      const link = await openMysql(address, signal);
-      try {
-        await this.options.prepare(link, signal);
-        this.refuseWhenClosed();
-        if (!sameAddress(address, this.at)) throw movedError();
-      } catch (error) {
-        link.cut();
-        throw error;
-      }
-      this.used.add(link);
-      return link;
+      await this.options.prepare(link, signal);
+      this.refuseWhenClosed();
+      if (!sameAddress(address, this.at)) throw movedError();
     } catch (error) {
-      this.freeSlot();
+      link.cut();
       throw error;
     }
+    this.used.add(link);
+    return link;
   }
 
   /** Waits for a slot, in the order of the calls. */

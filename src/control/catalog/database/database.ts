@@ -13,6 +13,8 @@ import {
   type SqlSession,
   type TlsOf,
 } from '../../../base/engines/sql.ts';
+import { Bell } from '../../../base/system/bell.ts';
+import { noticingChanges } from './changes.ts';
 import { isCommitted, markCommit } from './commit-marks.ts';
 import { ConnectionPool } from './connection-pool.ts';
 import { isAway, isLockConflict, MetadataError, metadataError } from './metadata-error.ts';
@@ -46,6 +48,19 @@ const closeGraceMs = 5000;
 const movingMs = 15_000;
 const movingPollMs = 100;
 const termAttempts = 5;
+/** For failovers, and one for the listener. */
+const repairConnections = 9;
+/** So many of them stay open, because clusters may use up the max_connections of the server. */
+const reserveConnections = 5;
+/** In ms; otherwise a firewall may forget a connection of the reserve. */
+const keepAliveMs = 60_000;
+
+/** What the handles of one term have in common. */
+interface Shared {
+  readonly pools: Readonly<Record<'general' | 'repairs', ConnectionPool>>;
+  readonly changes: Bell;
+  epoch: Epoch | undefined;
+}
 
 /**
  * Settings of every session: UTC, and lock timeouts shorter than the statement timeout. `write` sets READ
@@ -87,11 +102,17 @@ export class MetadataDatabase {
   private readonly pool: ConnectionPool;
   /** How successful transactions end. */
   private readonly ending: 'COMMIT' | 'ROLLBACK';
-  private currentEpoch: Epoch | undefined;
+  private readonly shared: Shared;
 
-  private constructor(pool: ConnectionPool, ending: 'COMMIT' | 'ROLLBACK' = 'COMMIT') {
+  private constructor(shared: Shared, pool = shared.pools.general, ending: 'COMMIT' | 'ROLLBACK' = 'COMMIT') {
+    this.shared = shared;
     this.pool = pool;
     this.ending = ending;
+  }
+
+  /** Rings when the catalog has changed in this term, or something else that the loops of the leader read. */
+  get changes(): Bell {
+    return this.shared.changes;
   }
 
   /** With the administrator's account, for connections outside of the pool. */
@@ -108,18 +129,21 @@ export class MetadataDatabase {
       password: options.password,
       database: options.database ?? metadataDatabaseName,
       connectTimeoutMs: defaultConnectTimeoutMs,
+      keepAliveMs,
       statementTimeoutMs: options.statementTimeoutMs ?? defaultStatementTimeoutMs,
       ...(options.tlsOf && { tlsOf: options.tlsOf }),
     };
-    const pool = new ConnectionPool({
-      address,
-      limit: options.connectionLimit ?? 8,
-      waitMs: address.statementTimeoutMs ?? defaultStatementTimeoutMs,
-      prepare: async (link, signal) => {
-        await new MysqlSession(address, signal, link).query(sessionSettings);
-      },
-    });
-    return new MetadataDatabase(pool);
+    const pool = (limit: number): ConnectionPool =>
+      new ConnectionPool({
+        address,
+        limit,
+        waitMs: address.statementTimeoutMs ?? defaultStatementTimeoutMs,
+        prepare: async (link, signal) => {
+          await new MysqlSession(address, signal, link).query(sessionSettings);
+        },
+      });
+    const pools = { general: pool(options.connectionLimit ?? 8), repairs: pool(repairConnections) };
+    return new MetadataDatabase({ pools, changes: new Bell(), epoch: undefined });
   }
 
   /**
@@ -127,7 +151,17 @@ export class MetadataDatabase {
    * write.
    */
   forAnotherTerm(): MetadataDatabase {
-    return new MetadataDatabase(this.pool);
+    return new MetadataDatabase({ ...this.shared, changes: new Bell(), epoch: undefined });
+  }
+
+  /** A handle in the same term with connections that jobs, requests and routine work never get. */
+  forRepairs(): MetadataDatabase {
+    return new MetadataDatabase(this.shared, this.shared.pools.repairs);
+  }
+
+  /** Opens the connections for repairs before they are needed. Costs nothing while they are open. */
+  keepReserve(signal: AbortSignal): Promise<void> {
+    return translated(() => this.shared.pools.repairs.keepOpen(reserveConnections, signal));
   }
 
   /**
@@ -135,12 +169,12 @@ export class MetadataDatabase {
    * instead of failing.
    */
   lead(primary: HostPort): void {
-    this.pool.lead(primary);
+    for (const pool of Object.values(this.shared.pools)) pool.lead(primary);
   }
 
   /** The administrator has this password now. Present connections end after their transactions. */
   logInAs(account: Pick<SqlAddress, 'user' | 'password'>): void {
-    this.pool.logInAs(account);
+    for (const pool of Object.values(this.shared.pools)) pool.logInAs(account);
   }
 
   /**
@@ -148,9 +182,7 @@ export class MetadataDatabase {
    * possible.
    */
   forRehearsal(): MetadataDatabase {
-    const rehearsal = new MetadataDatabase(this.pool, 'ROLLBACK');
-    rehearsal.currentEpoch = this.currentEpoch;
-    return rehearsal;
+    return new MetadataDatabase({ ...this.shared, changes: new Bell() }, this.pool, 'ROLLBACK');
   }
 
   /** The server that new connections use. */
@@ -166,7 +198,7 @@ export class MetadataDatabase {
 
   /** The epoch for `write`; undefined before `beginTerm`. */
   get epoch(): Epoch | undefined {
-    return this.currentEpoch;
+    return this.shared.epoch;
   }
 
   /** Runs a read-only transaction with a consistent snapshot. */
@@ -202,11 +234,18 @@ export class MetadataDatabase {
    * replicas, the error says that the outcome is unknown.
    */
   async write<T>(run: (sql: Sql) => Promise<T>, signal: AbortSignal = never()): Promise<T> {
-    const once = this.onceOnly(this.requireEpoch(), run, signal);
+    let hasChanged = false;
+    const changed = (): void => {
+      hasChanged = true;
+    };
+    const once = this.onceOnly(this.requireEpoch(), (sql) => run(noticingChanges(sql, changed)), signal);
     return retry(
       { ...conflictDelays, attempts: writeAttempts, signal, jitter: true, when: isLockConflict },
       () => this.moving(signal, once),
-    );
+    ).finally(() => {
+      // Also after an error, because the outcome of a commit can be unknown.
+      if (hasChanged) this.changes.ring();
+    });
   }
 
   /**
@@ -238,7 +277,7 @@ export class MetadataDatabase {
     return this.transaction({ begin: beginWrite, signal }, async (sql) => {
       await requireCurrent(sql, epoch);
       return this.administer(run, signal);
-    });
+    }).finally(() => this.changes.ring());
   }
 
   /**
@@ -264,8 +303,8 @@ export class MetadataDatabase {
   async beginTerm(holder: string, signal: AbortSignal = never(), atLeast = 1): Promise<Epoch> {
     for (let attempt = 1; ; attempt += 1) {
       try {
-        this.currentEpoch = await this.administer((session) => newTerm(session, holder, atLeast), signal);
-        return this.currentEpoch;
+        this.shared.epoch = await this.administer((session) => newTerm(session, holder, atLeast), signal);
+        return this.shared.epoch;
       } catch (error) {
         if (!isLockConflict(error) || attempt >= termAttempts) throw error;
         await this.administer(killLeadershipHolders, signal);
@@ -274,8 +313,8 @@ export class MetadataDatabase {
   }
 
   /** Waits up to five seconds for running transactions, then closes all connections. */
-  close(): Promise<void> {
-    return this.pool.close(closeGraceMs);
+  async close(): Promise<void> {
+    await Promise.all(Object.values(this.shared.pools).map((pool) => pool.close(closeGraceMs)));
   }
 
   /** Repeats an attempt while the primary is being replaced. */
@@ -293,10 +332,10 @@ export class MetadataDatabase {
   }
 
   private requireEpoch(): Epoch {
-    if (this.currentEpoch === undefined) {
+    if (this.shared.epoch === undefined) {
       throw new KlusterError('not_leader', 'the metadata were not changed: this manager is not the leader');
     }
-    return this.currentEpoch;
+    return this.shared.epoch;
   }
 
   private async transaction<T>(

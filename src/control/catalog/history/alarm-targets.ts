@@ -80,6 +80,10 @@ export class AlarmTargets {
     return (await sql.execute('DELETE FROM kluster_alarm_targets WHERE name = ?', [name])).affectedRows > 0;
   }
 
+  async hasMessages(sql: Sql): Promise<boolean> {
+    return (await sql.rows('SELECT 1 FROM kluster_alarm_messages LIMIT 1', [], () => true)).length > 0;
+  }
+
   list(sql: Sql): Promise<readonly AlarmTargetState[]> {
     return this.#read(sql, 'TRUE');
   }

@@ -20,12 +20,27 @@ export async function pushTopology(
   signal: AbortSignal,
   { isRoutine = false } = {},
 ): Promise<void> {
-  const { database, topologies } = catalog;
-  const { topology, at, access, status } = await database.read((sql) => topologies.wanted(sql, id), signal);
+  const wanted = await topologyToSend(catalog, id, signal, isRoutine);
+  if (wanted === null) return;
+  await wanted.access.postgres(
+    wanted.at,
+    signal,
+    (session) => pushTopologyIn(session, catalog, wanted, signal),
+    limits,
+  );
+}
+
+/** Null if the compute node must be left alone. */
+export async function topologyToSend(
+  catalog: Catalog,
+  id: ComputeNodeId,
+  signal: AbortSignal,
+  isRoutine: boolean,
+): Promise<WantedTopology | null> {
+  if (!isRoutine) return catalog.database.read((sql) => catalog.topologies.wanted(sql, id), signal);
+  const wanted = await catalog.rememberedTopologies.get(id, signal);
   // A job may be making the node anew. With its topology it would apply DDL before it has its roles.
-  if (isRoutine && status === 'manual_stop') return;
-  const generation = await access.postgres(at, signal, (session) => applyTopology(session, topology), limits);
-  await noteGeneration(catalog, topology, { generation, signal });
+  return wanted.status === 'manual_stop' ? null : wanted;
 }
 
 /**
@@ -35,10 +50,11 @@ export async function pushTopology(
 export async function pushTopologyIn(
   session: SqlSession,
   catalog: Catalog,
-  { topology }: WantedTopology,
+  { topology, isApplied }: WantedTopology,
   signal: AbortSignal,
 ): Promise<void> {
   const generation = await applyTopology(session, topology);
+  if (isApplied && generation === topology.generation) return;
   await noteGeneration(catalog, topology, { generation, signal });
 }
 

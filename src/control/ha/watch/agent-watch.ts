@@ -60,6 +60,7 @@ export class AgentWatch {
   /** The same agents, by the address of their machine. */
   readonly #byHost = new Map<string, WatchedAgent>();
   #loop: Periodic | undefined;
+  #hasRemovals = false;
   #lateness: NodeJS.Timeout | undefined;
 
   constructor(options: AgentWatchOptions) {
@@ -70,6 +71,8 @@ export class AgentWatch {
     this.#loop ??= startPeriodic({
       intervalMs: refreshMs,
       firstMs: 0,
+      wokenBy: this.#options.catalog.database.changes,
+      hasMore: () => this.#hasRemovals,
       work: async (signal) => {
         await this.#refresh(signal);
         await this.#removePending(signal);
@@ -131,7 +134,7 @@ export class AgentWatch {
     // First the agents of the metadata cluster: their reports speed up its recovery, and the other agents are
     // listed in the metadata.
     this.#watchMissing(outside);
-    const machines = await catalog.database.read((sql) => catalog.machines.list(sql), signal);
+    const machines = await catalog.database.peek((sql) => catalog.machines.list(sql), signal);
     const wanted = new Map([...outside, ...placesOf(machines)]);
     for (const [key, agent] of this.#agents) {
       if (wanted.has(key)) continue;
@@ -156,8 +159,9 @@ export class AgentWatch {
    */
   async #removePending(signal: AbortSignal): Promise<void> {
     const { catalog } = this.#options;
-    const pending = await catalog.database.read((sql) => catalog.pendingRemovals.list(sql), signal);
+    const pending = await catalog.database.peek((sql) => catalog.pendingRemovals.list(sql), signal);
     const hosts = new Set(pending.map(({ hostaddr }) => hostaddr));
+    this.#hasRemovals = [...hosts].some((hostaddr) => this.isOnline(hostaddr));
     for (const agent of this.#agents.values()) {
       if (agent.online && hosts.has(agent.at.hostaddr)) this.#removeFrom(agent);
     }
@@ -226,6 +230,8 @@ export class AgentWatch {
         agent.online = true;
         this.#greet(agent, event.instances);
         this.#removeFrom(agent);
+        // Its servers may have restarted, and the removal may fail.
+        this.#options.catalog.database.changes.ring();
         return;
       case 'instance':
         this.#remember(agent, event.instance);
@@ -257,6 +263,9 @@ export class AgentWatch {
   }
 
   #remember(agent: WatchedAgent, instance: InstanceView): void {
+    // A new process may have another version, which some loops wait for.
+    if (agent.instances.get(instance.instanceId)?.pid !== instance.pid)
+      this.#options.catalog.database.changes.ring();
     agent.instances.set(instance.instanceId, instance);
     this.#options.onSuspicion(instance);
   }
@@ -278,7 +287,7 @@ async function removePending(
   signal: AbortSignal,
 ): Promise<void> {
   try {
-    const pending = await catalog.database.read(
+    const pending = await catalog.database.peek(
       (sql) => catalog.pendingRemovals.list(sql, agent.hostaddr),
       signal,
     );

@@ -18,17 +18,19 @@ export interface ComputeWatchOptions extends WatchContext {
 }
 
 const limits = { routine: 16, urgent: 32 };
-/** In ms; how often the compute nodes with an old topology are read from the catalog. */
+/** In ms; how often the compute nodes with an old topology are read from a catalog that changes. */
 const refreshMs = 500;
 /** In ms; how often all compute nodes are read. */
 const refreshAllMs = 5000;
-/** In ms; for a compute node that is up to date and has no known problem. */
-const quietIntervalMs = 30_000;
+/** In ms; long, because each check sends the topology too. */
+const quietIntervalMs = 600_000;
 /** After a failure; the delay doubles each time. */
 const retryDelays = { firstDelayMs: 500, maximumDelayMs: 10_000 };
 const pushDeadlineMs = 60_000;
 /** In ms; time between two checks of an active compute node. */
 const proofIntervalMs = 10_000;
+/** In ms, between any two of these checks in a large fleet. Agents still report a silent compute node at once. */
+const proofDistanceMs = 50;
 /** In ms; the same for a compute node that was inactive when the catalog was last read. */
 const doubtIntervalMs = 2000;
 const proofDeadlineMs = 60_000;
@@ -89,7 +91,7 @@ export class ComputeWatch {
   /** Sends the topology now to all compute nodes that have an old one. */
   async updateOutdated(signal: AbortSignal): Promise<void> {
     const { database, topologies } = this.#options.catalog;
-    for (const comp of await database.read((sql) => topologies.behind(sql), signal)) this.#know(comp);
+    for (const comp of await database.peek((sql) => topologies.behind(sql), signal)) this.#know(comp);
   }
 
   /** Something happened to the instance at this address: sends it the topology now and checks it. */
@@ -109,9 +111,12 @@ export class ComputeWatch {
   }
 
   async #refresh(signal: AbortSignal): Promise<void> {
-    if (performance.now() < this.#refreshAllAt) return this.updateOutdated(signal);
+    if (performance.now() < this.#refreshAllAt) {
+      this.#sending.refreshAgain();
+      return this.updateOutdated(signal);
+    }
     const { database, topologies } = this.#options.catalog;
-    const all = await database.read((sql) => topologies.states(sql), signal);
+    const all = await database.peek((sql) => topologies.states(sql), signal);
     const known = new Set(all.map(({ id }) => id));
     this.#checking.removeOthers(known);
     for (const id of this.#sending.removeOthers(known)) {
@@ -178,7 +183,11 @@ export class ComputeWatch {
     if (watched.faults >= faultsUntilInactive)
       logger.info({ comp: comp.name, cluster: comp.clusterId }, 'compute node is active again');
     watched.faults = 0;
-    return spread(comp.status === 'active' ? proofIntervalMs : doubtIntervalMs);
+    return spread(
+      comp.status === 'active'
+        ? Math.max(proofIntervalMs, this.#comps.size * proofDistanceMs)
+        : doubtIntervalMs,
+    );
   }
 
   async #notProved(watched: Watched, error: unknown, signal: AbortSignal): Promise<NextCheck> {

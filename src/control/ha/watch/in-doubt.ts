@@ -104,7 +104,7 @@ export class InDoubtWatch {
 
   async #refresh(signal: AbortSignal): Promise<void> {
     const { catalog } = this.#options;
-    const shards = await catalog.database.read((sql) => catalog.shards.list(sql), signal);
+    const shards = await catalog.database.peek((sql) => catalog.shards.list(sql), signal);
     for (const id of this.#loop.removeOthers(new Set(shards.map((shard) => shard.id)))) {
       this.#shards.delete(id);
       this.#addresses.remove(id);
@@ -216,7 +216,7 @@ export class InDoubtWatch {
 
   async #place(watched: Watched, signal: AbortSignal): Promise<BranchPlace | undefined> {
     const { id } = watched.shard;
-    const record = await this.#options.catalog.shardRecords.find(id, signal);
+    const record = await this.#options.catalog.rememberedShards.get(id, signal);
     if (record === undefined) return undefined;
     const { nodes, comps } = record;
     this.#addresses.put(id, [...nodes, ...comps]);

@@ -39,8 +39,10 @@ export class EventLoopLimit implements LoadLimit {
       const lagMs =
         this.#delays.count === 0 ? now - this.#readAt : this.#delays.percentile(75) / 1e6 - resolutionMs;
       this.#delays.reset();
+      // Nobody asks an idle manager, but its calm time counts.
+      const readings = lagMs < relaxedMs ? Math.min(1 / least, (now - this.#readAt) / readingMs) : 1;
+      for (let count = 1; count <= readings; count += 1) this.#share = nextShare(this.#share, lagMs);
       this.#readAt = now;
-      this.#share = nextShare(this.#share, lagMs);
     }
     return this.#share;
   }

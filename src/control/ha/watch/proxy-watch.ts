@@ -57,7 +57,7 @@ export class ProxyWatch {
 
   async #refresh(signal: AbortSignal): Promise<void> {
     const { database, proxies } = this.#options.catalog;
-    const shards = await database.read((sql) => proxies.shards(sql), signal);
+    const shards = await database.peek((sql) => proxies.shards(sql), signal);
     for (const id of this.#loop.removeOthers(new Set(shards))) {
       this.#addresses.remove(id);
       this.#failing.delete(id);
@@ -66,7 +66,7 @@ export class ProxyWatch {
   }
 
   async #serve(id: ShardId, signal: AbortSignal): Promise<NextCheck> {
-    const record = await this.#options.catalog.shardRecords.find(id, signal);
+    const record = await this.#options.catalog.rememberedShards.get(id, signal);
     if (record === undefined) return { inMs: retryMs };
     this.#addresses.put(id, record.nodes);
     const isServed = await withDeadline(deadlineMs, signal, (bounded) => serveProxies(record, bounded));

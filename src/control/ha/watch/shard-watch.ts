@@ -64,7 +64,7 @@ const creatingIntervalMs = 250;
 const urgentIntervalMs = 100;
 /** In ms, for one check with one action. */
 const checkDeadlineMs = 90_000;
-/** In ms; how often new and deleted shards are read if no agent reports anything. */
+/** In ms; how often new and deleted shards are read from a catalog that changes. */
 const refreshMs = 5000;
 
 const notServing: Diagnosis = { state: 'healthy', reason: 'the shard has no active node', action: null };

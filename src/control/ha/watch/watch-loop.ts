@@ -3,6 +3,8 @@ import { linkedSignal } from '../../../base/core/abort.ts';
 import type { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { sharedAbort } from '../../../base/core/shared-abort.ts';
 import { pause } from '../../../base/core/timing.ts';
+import type { Bell } from '../../../base/system/bell.ts';
+import { fallbackMs } from '../../../base/system/periodic.ts';
 import { isStaleEpoch } from '../../jobs/environment.ts';
 import { CheckQueue, type AdmittedCheck, type CheckLimits, type NextCheck } from './check-queue.ts';
 import type { LoadLimit } from './load-limit.ts';
@@ -12,6 +14,8 @@ import { overdueMs, type WatchMetrics } from './watch-metrics.ts';
 export interface WatchContext {
   readonly logger: Logger;
   readonly metrics: WatchMetrics;
+  /** Rings when lists of objects may have changed. Without it they are read at every `refreshMs`. */
+  readonly changes?: Bell;
   /** Default: no limit by load. */
   readonly loadLimit?: LoadLimit;
   /** Called when the catalog reports that another manager leads. */
@@ -30,7 +34,7 @@ export interface WatchDuty<Key> {
   /** What is checked, for messages and metrics, e.g. `shards`. */
   readonly subject: string;
   readonly limits: CheckLimits;
-  /** Default: `refresh` runs only once and after `refreshSoon`. */
+  /** In ms; the least time between two reads after changes. Default: `refresh` runs only once and after `refreshSoon`. */
   readonly refreshMs?: number;
   /** Reads the list of objects to check and updates the loop with `add` and `removeOthers`. */
   readonly refresh?: (signal: AbortSignal) => Promise<void>;
@@ -40,7 +44,8 @@ export interface WatchDuty<Key> {
   failed(key: Key, error: unknown): NextCheck;
 }
 
-const longestSleepMs = 250;
+/** In ms, while checks run: the limit by load may allow more of them. */
+const busySleepMs = 250;
 const afterFailureMs = 1000;
 const soonMs = 500;
 /** In ms; intervals from this length on are regular checks without a fault. */
@@ -93,6 +98,7 @@ export class WatchLoop<Key> {
   /** Adds a key; its first check is due at once. */
   add(key: Key): void {
     this.#queue.add(key, performance.now());
+    this.#wakeUp.now();
   }
 
   /**
@@ -126,6 +132,17 @@ export class WatchLoop<Key> {
     this.#wakeUp.now();
   }
 
+  /** Reads the list again after `refreshMs` at the latest. Not at once: all loops together would delay a failover. */
+  refreshAgain(): void {
+    const { refreshMs } = this.#duty;
+    if (refreshMs === undefined || this.#refreshAt <= performance.now() + refreshMs) return;
+    this.#refreshAt = Math.max(
+      this.#refreshedAt + refreshMs,
+      performance.now() + (Math.random() * refreshMs) / 2,
+    );
+    this.#wakeUp.now();
+  }
+
   /** Suspends the checks of a key while `work` runs, and requests one afterwards. */
   async without<T>(key: Key, work: () => Promise<T>): Promise<T> {
     this.#queue.hold(key);
@@ -139,6 +156,7 @@ export class WatchLoop<Key> {
 
   async #run(): Promise<void> {
     const { signal } = this.#abort;
+    const stopListening = this.#context.changes?.listen(() => this.refreshAgain());
     while (!signal.aborted) {
       if (!this.#refreshing && performance.now() >= this.#refreshAt) this.#track(this.#refresh(signal));
       this.#queue.share = this.#context.loadLimit?.share() ?? 1;
@@ -147,6 +165,7 @@ export class WatchLoop<Key> {
       if (admitted.length === atOnce) await pause(breathMs, signal);
       else await this.#wakeUp.sleep(this.#untilDue(), signal);
     }
+    stopListening?.();
   }
 
   #track(work: Promise<void>): void {
@@ -160,14 +179,16 @@ export class WatchLoop<Key> {
   #untilDue(): number {
     const now = performance.now();
     const refreshAt = this.#refreshing ? Number.POSITIVE_INFINITY : this.#refreshAt;
-    return Math.max(0, Math.min(longestSleepMs, this.#queue.nextAt() - now, refreshAt - now));
+    const longestMs = this.#running.size > 0 ? busySleepMs : fallbackMs;
+    return Math.max(0, Math.min(longestMs, this.#queue.nextAt() - now, refreshAt - now));
   }
 
   async #refresh(signal: AbortSignal): Promise<void> {
     const { subject, refreshMs = Number.POSITIVE_INFINITY } = this.#duty;
     this.#refreshing = true;
     this.#refreshedAt = performance.now();
-    this.#refreshAt = this.#refreshedAt + refreshMs;
+    const quietMs = this.#context.changes === undefined ? 0 : spread(fallbackMs).inMs;
+    this.#refreshAt = this.#refreshedAt + Math.max(refreshMs, quietMs);
     try {
       await this.#duty.refresh?.(signal);
     } catch (error) {
@@ -230,7 +251,7 @@ class WakeUp {
   async sleep(ms: number, signal: AbortSignal): Promise<void> {
     if (!this.#requested) {
       const woken = linkedSignal(signal);
-      this.#wake = () => woken.abort(new Error('woken'));
+      this.#wake = () => woken.abort(null);
       await pause(ms, woken.signal);
       woken.release();
       this.#wake = null;

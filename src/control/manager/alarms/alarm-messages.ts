@@ -6,7 +6,7 @@ import { doubledDelayMs } from '../../../base/core/timing.ts';
 import type { Services } from '../../jobs/services.ts';
 import { sendAlarm } from '../../missions/alarms/send.ts';
 import type { Resources } from '../../../base/system/resources.ts';
-import { repeatInTerm } from '../repeat-in-term.ts';
+import { repeatOnChanges } from '../repeat-in-term.ts';
 
 const intervalMs = 2000;
 /** Per target and round. */
@@ -27,7 +27,7 @@ export async function sendWaiting(
   signal: AbortSignal,
 ): Promise<void> {
   const { database, alarmTargets } = catalog;
-  const messages = await database.read((sql) => alarmTargets.messages(sql, target.name, atOnce), signal);
+  const messages = await database.peek((sql) => alarmTargets.messages(sql, target.name, atOnce), signal);
   for (const message of messages) {
     let outcome = '';
     try {
@@ -57,16 +57,18 @@ async function addressFor(
   signal: AbortSignal,
 ): Promise<AlarmAddress> {
   if (address.kind !== 'mail') return address;
-  const chosen = await database.read((sql) => alarmTargets.chosenInConsole(sql, type), signal);
+  const chosen = await database.peek((sql) => alarmTargets.chosenInConsole(sql, type), signal);
   return { ...address, to: [...new Set([...address.to, ...chosen])] };
 }
 
 /** Sends the messages about alarms that wait in the catalog, also those of an earlier leader. */
 export function startAlarmMessages(services: Needed, resources: Resources): void {
   const { database, alarmTargets } = services.catalog;
-  const work = async (signal: AbortSignal): Promise<void> => {
-    const due = await database.read((sql) => alarmTargets.due(sql), signal);
+  const work = async (signal: AbortSignal): Promise<boolean> => {
+    if (!(await database.peek((sql) => alarmTargets.hasMessages(sql), signal))) return false;
+    const due = await database.peek((sql) => alarmTargets.due(sql), signal);
     await Promise.all(due.map((target) => sendWaiting(services, target, signal)));
+    return true;
   };
-  repeatInTerm(services, { name: 'messages about alarms', intervalMs, work }, resources);
+  repeatOnChanges(services, { name: 'messages about alarms', intervalMs, work }, resources);
 }

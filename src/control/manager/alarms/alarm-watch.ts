@@ -54,7 +54,7 @@ export function startAlarms(
     return found;
   };
   const check = async (bounded: AbortSignal): Promise<void> => {
-    const { failed, ofFeatures, blocked, definitions } = await catalog.database.read(
+    const { failed, ofFeatures, blocked, definitions } = await catalog.database.peek(
       async (sql) => ({
         failed: await failedJobs(sql),
         ofFeatures: await askFeatures(sql),

@@ -57,6 +57,7 @@ export class MetadataUpkeep {
     const { signal } = this.#ending;
     catalog.metadataCluster.follow((record) => {
       this.#lead(record);
+      catalog.database.changes.ring();
       this.#mirrorSoon();
     });
     if ((await catalog.metadataCluster.read(signal)) === undefined) return undefined;

@@ -87,6 +87,7 @@ export class ArchiveWatch {
     }
     this.#states.keep(keys);
     for (const [key, archive] of this.#ending) if (!keys.has(key)) await this.#end(key, archive, signal);
+    if ([...this.#ending.keys()].some((key) => !keys.has(key))) this.#loop.refreshAgain();
   }
 
   async #end(key: string, archive: Archive, signal: AbortSignal): Promise<void> {
@@ -111,7 +112,7 @@ export class ArchiveWatch {
   /** Null if the shard has no node that could store its logs. */
   async #archiveShard(shard: ShardId, watched: Watched, signal: AbortSignal): Promise<OperationView | null> {
     const { catalog, agents } = this.#services;
-    const nodes = await catalog.readStorageNodes({ shardId: shard }, signal);
+    const nodes = (await catalog.rememberedShards.get(shard, signal))?.nodes ?? [];
     const chosen = archiverOf(nodes, watched.archiver);
     if (chosen === undefined) return null;
     const at = { host: agents.of(chosen), instanceId: chosen.instanceId };

@@ -5,7 +5,7 @@ import type { ImportRecord } from '../../../control/catalog/imports/imports.ts';
 import { advance, isUnsettled } from '../missions/keep/advance.ts';
 import { keepPartitions } from '../missions/keep/partitions.ts';
 import { followsDefinitions, foreseeObstacles, keepPlan } from '../missions/keep/plan.ts';
-import { importNow, readImports, type Scope } from '../missions/keep/sides.ts';
+import { importNow, type Scope } from '../missions/keep/sides.ts';
 import { keepSlot } from '../missions/keep/slot.ts';
 import { activate, needsActivation } from '../missions/keep/target.ts';
 import { keepWorker } from '../missions/keep/worker.ts';
@@ -83,13 +83,14 @@ export function watchImports(
   context: WatchContext,
   services: Services,
 ): readonly (readonly [name: string, watch: WatchLoop<number>])[] {
+  const { database, imports } = services.catalog;
   return duties.map((duty) => {
     const loop: WatchLoop<number> = new WatchLoop<number>(context, {
       subject: duty.subject,
       limits: { routine: 16, urgent: 4 },
       refreshMs,
       async refresh(signal) {
-        const all = await readImports({ services, signal }, (imports, sql) => imports.watched(sql));
+        const all = await database.peek((sql) => imports.watched(sql), signal);
         for (const { id } of all) loop.add(id);
         loop.removeOthers(new Set(all.map(({ id }) => id)));
       },

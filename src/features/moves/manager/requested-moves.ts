@@ -1,5 +1,6 @@
 import { withValues } from '../../../base/core/user-values.ts';
 import { ownJob } from '../../../control/jobs/directory.ts';
+import { repeatOnChanges } from '../../../control/manager/repeat-in-term.ts';
 import {
   beginRequestedMove,
   endMoveRequest,
@@ -10,7 +11,6 @@ import { loadJobs } from '../../../control/catalog/jobs.ts';
 import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import type { JobId } from '../../../base/core/ids.ts';
 import type { Services } from '../../../control/jobs/services.ts';
-import { repeatInTerm } from '../../../control/manager/repeat-in-term.ts';
 import type { Resources } from '../../../base/system/resources.ts';
 
 /** In ms; somebody waits for the statement. */
@@ -23,8 +23,9 @@ export function startRequestedMoves(services: Mover, resources: Resources): void
   const { catalog, logger } = services;
   /** The last errors of requests, by token. */
   const reasons = new Map<string, string>();
-  const work = async (signal: AbortSignal): Promise<void> => {
-    for (const request of await catalog.database.read(openMoveRequests, signal)) {
+  const work = async (signal: AbortSignal): Promise<boolean> => {
+    const requests = await catalog.database.peek(openMoveRequests, signal);
+    for (const request of requests) {
       const { token, table } = request;
       try {
         await answer(services, request, { reason: reasons.get(token), signal });
@@ -37,8 +38,9 @@ export function startRequestedMoves(services: Mover, resources: Resources): void
         logger.warn({ table, reason }, 'a requested move will be tried again');
       }
     }
+    return requests.length > 0;
   };
-  repeatInTerm(services, { name: 'requested moves', intervalMs, firstMs: 0, work }, resources);
+  repeatOnChanges(services, { name: 'requested moves', intervalMs, work }, resources);
 }
 
 /** @param reason why the last attempt failed */

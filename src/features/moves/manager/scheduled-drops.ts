@@ -9,8 +9,8 @@ const intervalMs = 60_000;
 export function startScheduledDrops(services: Services, resources: Resources): void {
   const { catalog, jobs } = services;
   const work = async (signal: AbortSignal): Promise<void> => {
-    const later = await catalog.database.read((sql) => catalog.formerTables.list(sql), signal);
-    const unwritable = await catalog.database.read((sql) => catalog.sides.unwritable(sql), signal);
+    const later = await catalog.database.peek((sql) => catalog.formerTables.list(sql), signal);
+    const unwritable = await catalog.database.peek((sql) => catalog.sides.unwritable(sql), signal);
     for (const { job, clusterId, status, info } of later) {
       if (status !== 'not_started' || info.dropAt === null || info.dropAt > Date.now()) continue;
       if (unwritable.has(clusterId)) continue;

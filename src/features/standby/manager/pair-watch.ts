@@ -3,9 +3,9 @@ import type { ClusterId } from '../../../base/core/ids.ts';
 import { spread, WatchLoop, type WatchContext } from '../../../control/ha/watch/watch-loop.ts';
 import { isStaleEpoch } from '../../../control/jobs/environment.ts';
 import type { Services } from '../../../control/jobs/services.ts';
-import { repeatInTerm } from '../../../control/manager/repeat-in-term.ts';
 import type { Resources } from '../../../base/system/resources.ts';
 import type { Side } from '../../../base/core/pairs/side.ts';
+import { repeatOnChanges } from '../../../control/manager/repeat-in-term.ts';
 import { keepPoolers } from '../missions/closure/poolers.ts';
 import { keepShards } from '../missions/copy/keep-shards.ts';
 import { keepContact } from '../missions/end/leaving.ts';
@@ -90,10 +90,6 @@ export function watchPairs(context: WatchContext, services: Services): readonly 
 }
 
 export function startFollowerRemovals(services: Services, resources: Resources): void {
-  const work = (signal: AbortSignal): Promise<void> => removeRetiredFollowers({ services, signal });
-  repeatInTerm(
-    services,
-    { name: 'removal of former followers', intervalMs: 3000, firstMs: 0, work },
-    resources,
-  );
+  const work = (signal: AbortSignal): Promise<boolean> => removeRetiredFollowers({ services, signal });
+  repeatOnChanges(services, { name: 'removal of former followers', intervalMs: 3000, work }, resources);
 }

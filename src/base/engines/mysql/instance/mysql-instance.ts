@@ -220,7 +220,7 @@ export class MysqlInstance implements EngineInstance {
     openStanding: async (signal) => {
       const session = await this.#openSession(signal);
       if (session === null) return null;
-      return { read: () => readStanding(session), close: () => session.destroy() };
+      return { read: () => readStanding(session, this.#input.spec), close: () => session.destroy() };
     },
     saveTransactions: async (request) => {
       const { id, spec, user } = this.#input;

@@ -9,10 +9,7 @@ import { GtidSet } from '../../../../base/core/gtid-set.ts';
 import { pause } from '../../../../base/core/timing.ts';
 import type { DataCopies } from '../../../../base/engines/engine.ts';
 import { purgedGtids } from '../../../../base/engines/mysql/replication/gtid.ts';
-import {
-  readDelay,
-  type ReplicationDelay,
-} from '../../../../base/engines/mysql/replication/replication-lag.ts';
+import type { ReplicationDelay } from '../../../../base/engines/mysql/replication/replication-lag.ts';
 import { ImageStore, type ImagePlace } from '../../vault/image/image-store.ts';
 import { LogArchiver, type ArchiveProgress } from '../../vault/logs/log-archiver.ts';
 import { RelayArchiver } from '../../vault/logs/relay-archiver.ts';
@@ -20,6 +17,7 @@ import type { RepetitionPolicy } from '../../vault/repeating-vault.ts';
 import { withBackupPlace } from './backup-place.ts';
 import { copiesOf } from '../../../../agent/operations/copies.ts';
 import { defineOperation } from '../../../../agent/operations/operation.ts';
+import { ServerDelay } from './server-delay.ts';
 
 /** In ms, from the beginning of one look at the logs to the next. */
 const intervalMs = 1000;
@@ -42,8 +40,8 @@ const firstPauseMs = 2000;
 const longestPauseMs = 60_000;
 /** In ms, between deletions of logs that no image needs. */
 const pruneMs = 3_600_000;
-/** In ms; time limit for the question how far the server is behind. */
-const lagMs = 5000;
+/** In ms; time limit for the question which logs the server has deleted. */
+const askMs = 5000;
 /** A replica that is further behind is slow: what it has received is stored before it has executed it. */
 const slowSeconds = 1;
 /** In ms. It may soon be slow again, and each new beginning needs further objects in the storage. */
@@ -94,7 +92,7 @@ export const archiveLogsOperation = defineOperation({
         return null;
       },
       placePolicy,
-    );
+    ).finally(() => ServerDelay.of(copies).close());
   },
 });
 
@@ -173,7 +171,7 @@ class Archive {
   }
 
   async #look(archiver: LogArchiver, signal: AbortSignal): Promise<Look> {
-    const delay = await this.#delay(signal);
+    const delay = await ServerDelay.of(this.#copies).read(this, signal);
     return { delay, progress: await archiver.ship(signal) };
   }
 
@@ -232,17 +230,9 @@ class Archive {
     return lag === null ? this.#stored.storedAt : askedAt - lag * 1000;
   }
 
-  async #delay(signal: AbortSignal): Promise<ReplicationDelay> {
-    const ask = (within: AbortSignal): Promise<ReplicationDelay> => this.#copies.ask(readDelay, within);
-    // An overloaded server still writes logs, which can be stored.
-    const delay = await withDeadline(lagMs, signal, ask).catch(() => null);
-    signal.throwIfAborted();
-    return delay ?? { lag: null, isReceiving: false };
-  }
-
   async #purged(signal: AbortSignal): Promise<GtidSet | null> {
     const ask = (within: AbortSignal): Promise<string> => this.#copies.ask(purgedGtids, within);
-    const purged = await withDeadline(lagMs, signal, ask).catch(() => null);
+    const purged = await withDeadline(askMs, signal, ask).catch(() => null);
     signal.throwIfAborted();
     return purged === null ? null : GtidSet.parse(purged);
   }

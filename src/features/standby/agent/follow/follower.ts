@@ -7,6 +7,7 @@ import { SerialQueue } from '../../../../base/core/serial-queue.ts';
 import { doubledDelayMs } from '../../../../base/core/timing.ts';
 import { withMysql } from '../../../../base/engines/mysql/session/connection.ts';
 import type { SqlSession } from '../../../../base/engines/sql.ts';
+import { Bell } from '../../../../base/system/bell.ts';
 import {
   FollowerFacts,
   Orders,
@@ -16,7 +17,6 @@ import {
 } from '../../core/follow/protocol.ts';
 import { onEach, StandbyCommit } from '../../engines/mysql/follow/standby-commit.ts';
 import { StandbyShard } from '../../engines/mysql/follow/standby-shard.ts';
-import { Bell } from './bell.ts';
 import { Following } from './following.ts';
 import { SpoolDamaged } from './frames.ts';
 import { openLogs, type ShardLog } from './logs.ts';

@@ -1,5 +1,6 @@
 import { linkedSignal } from '../../../../base/core/abort.ts';
 import type { SqlSession } from '../../../../base/engines/sql.ts';
+import type { Bell } from '../../../../base/system/bell.ts';
 import { Clocks } from '../../core/follow/clocks.ts';
 import { isEmpty } from '../../core/follow/cut.ts';
 import type { FollowerFacts, Orders } from '../../core/follow/protocol.ts';
@@ -7,7 +8,6 @@ import { chooseRound } from '../../core/follow/round.ts';
 import { SequenceSpans, type SequenceSpan } from '../../core/metadata-log.ts';
 import type { StandbyCommit } from '../../engines/mysql/follow/standby-commit.ts';
 import type { SharedState } from '../../engines/mysql/position.ts';
-import type { Bell } from './bell.ts';
 import { fillBacklog, lastTimeOf, type Log, type Logs } from './logs.ts';
 import { Membership, type Members } from './membership.ts';
 import { MetadataReceiver } from './metadata-receiver.ts';

@@ -2,10 +2,10 @@ import { setImmediate } from 'node:timers/promises';
 import { errorText } from '../../../../base/core/errors/kluster-error.ts';
 import { colonAddress, type HostPort } from '../../../../base/core/model.ts';
 import type { SqlAddress } from '../../../../base/engines/sql.ts';
+import { Bell } from '../../../../base/system/bell.ts';
 import type { Clocks, RemoteClock } from '../../core/follow/clocks.ts';
 import { readPrimaries, type Primaries } from '../../core/follow/protocol.ts';
 import type { Peer } from '../../../../base/core/pairs/peer.ts';
-import { Bell } from './bell.ts';
 
 export interface SiteAccess {
   readonly peer: Peer;

@@ -1,8 +1,8 @@
 import { statfs } from 'node:fs/promises';
 import { errorText } from '../../../../base/core/errors/kluster-error.ts';
 import { doubledDelayMs, sleep } from '../../../../base/core/timing.ts';
+import type { Bell } from '../../../../base/system/bell.ts';
 import type { Clocks, RemoteClock } from '../../core/follow/clocks.ts';
-import type { Bell } from './bell.ts';
 import type { PrimarySite } from './primary-site.ts';
 import type { Spool } from './spool.ts';
 

@@ -232,9 +232,11 @@ async function removeFromMachine(scope: Scope, place: FollowerPlace): Promise<bo
 }
 
 /** Those of silent machines stay recorded until the machines are back or deleted. */
-export async function removeRetiredFollowers(scope: Scope): Promise<void> {
-  for (const place of await peekSides(scope, (_, sql) => followers.retired(sql))) {
+export async function removeRetiredFollowers(scope: Scope): Promise<boolean> {
+  const retired = await peekSides(scope, (_, sql) => followers.retired(sql));
+  for (const place of retired) {
     if (await removeFromMachine(scope, place))
       await writeSides(scope, (_, sql) => followers.remove(sql, place.spool));
   }
+  return retired.length > 0;
 }

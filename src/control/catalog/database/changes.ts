@@ -1,0 +1,48 @@
+import type { Bell } from '../../../base/system/bell.ts';
+import type { Sql } from './sql.ts';
+
+/** Tables that only record what has happened, and are written all the time. No loop waits for their rows. */
+const history =
+  /^\s*(?:INSERT INTO|UPDATE|DELETE FROM) `?(?:kluster_job|cluster_general_job_log|kluster_events|kluster_audit|kluster_commit_marks|commit_log_)/;
+
+/** Calls `changed` when a statement has written a row outside of the history. */
+export function noticingChanges(sql: Sql, changed: () => void): Sql {
+  return {
+    ...sql,
+    async execute(text, parameters) {
+      const change = await sql.execute(text, parameters);
+      if (change.affectedRows > 0 && !history.test(text)) changed();
+      return change;
+    },
+  };
+}
+
+/** In ms; limits how long a change by another program stays unnoticed. */
+const usualAgeMs = 300_000;
+
+/** Results of reads, each until the catalog changes. Only for the leader, because only it hears of changes. */
+export class Remembered<Key, Value> {
+  readonly #changes: Bell;
+  readonly #ageMs: number;
+  readonly #read: (key: Key, signal: AbortSignal) => Promise<Value>;
+  readonly #values = new Map<Key, { readonly value: Value; readonly until: number }>();
+  #rings = 0;
+
+  constructor(changes: Bell, read: (key: Key, signal: AbortSignal) => Promise<Value>, ageMs = usualAgeMs) {
+    this.#changes = changes;
+    this.#read = read;
+    this.#ageMs = ageMs;
+  }
+
+  async get(key: Key, signal: AbortSignal): Promise<Value> {
+    const { rings } = this.#changes;
+    if (rings !== this.#rings) this.#values.clear();
+    this.#rings = rings;
+    const known = this.#values.get(key);
+    if (known !== undefined && performance.now() < known.until) return known.value;
+    const value = await this.#read(key, signal);
+    if (rings === this.#changes.rings)
+      this.#values.set(key, { value, until: performance.now() + this.#ageMs });
+    return value;
+  }
+}
