@@ -6,11 +6,13 @@ import { join } from 'node:path';
 import type { Logger } from 'pino';
 import type { OperationHost } from '../base/client/agent-operation.ts';
 import type { AgentFeature } from './feature.ts';
+import { readMemory } from './machine-load.ts';
+import { pathSpace } from './path-space.ts';
 import { certificateWatch } from './trust/certificate-watch.ts';
 import { Instances, type InstancesOptions } from './instances/instances.ts';
 import { Operations } from './operations/operations.ts';
 import { ServerRoutine } from './server-routine.ts';
-import type { AgentDescription } from '../base/core/agent-protocol.ts';
+import type { AgentDescription, MachineRoom } from '../base/core/agent-protocol.ts';
 
 export type LocalServers = Pick<
   Instances,
@@ -21,6 +23,7 @@ export interface EmbeddedAgent {
   readonly servers: LocalServers;
   readonly certificate: Instances['engines']['certificate'];
   engines(): Promise<AgentDescription['engines']>;
+  machine(): Promise<MachineRoom>;
   /** Returns when all servers that answer use the installed certificate. */
   useCertificate(): Promise<void>;
   /** Call it once, when the servers run: interrupted operations continue at once. */
@@ -40,6 +43,10 @@ export async function embedAgent(
     servers: instances,
     certificate: instances.engines.certificate,
     engines: () => instances.engines.versions(),
+    machine: async () => ({
+      ...(await readMemory()),
+      paths: await Promise.all([...instances.baseDirectories].map((path) => pathSpace(path))),
+    }),
     useCertificate: () => watch.check(),
     async openOperations(features) {
       const operations = await Operations.open({

@@ -198,6 +198,11 @@ export class ProcessInstallation {
     return new Set(this.#agents.keys());
   }
 
+  /** By the addresses of their machines. */
+  get agentPids(): ReadonlyMap<string, number | undefined> {
+    return new Map([...this.#agents].map(([hostaddr, { pid }]) => [hostaddr, pid]));
+  }
+
   /** Undefined without a running manager. */
   get managerPid(): number | undefined {
     return this.#manager?.isRunning === true ? this.#manager.pid : undefined;

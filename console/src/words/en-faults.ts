@@ -51,6 +51,14 @@ export const enFaults = {
         'The metadata servers have a fault',
         'See which server is missing under Managers. Start its agent, or replace the server.',
       ],
+      binary_logs_held: [
+        'Old binary logs cannot be deleted',
+        'The message says what still needs them. Repair or end it, or free some disk space.',
+      ],
+      binary_logs_lost: [
+        'Needed binary logs were deleted',
+        'Free some disk space, and check what the message names. Then mark this alarm as handled.',
+      ],
       ddl_blocked: [
         'A shard accepts no DDL',
         'An earlier statement could not be completed there. Run any DDL: its warning names the cause. Remove this cause.',

@@ -71,7 +71,7 @@ export class Instances {
   readonly #lock: FileLock;
   readonly #logger: Logger;
   readonly #instances = new Map<InstanceId, Instance>();
-  readonly #logs = new Map<InstanceId, WatchedLog>();
+  readonly #logs = new Map<InstanceId, readonly WatchedLog[]>();
   #logWatch: LogWatch | null = null;
   readonly #listeners = new Set<(event: InstancesEvent) => void>();
 
@@ -122,7 +122,7 @@ export class Instances {
     const all = [...this.#instances.values()];
     for (const instance of all) await instance.adopt();
     this.#logWatch = new LogWatch(
-      () => [...this.#logs.values()],
+      () => [...this.#logs.values()].flat(),
       (log, reason) => {
         this.#logger.warn({ log, reason }, 'a log cannot be shortened');
       },
@@ -345,7 +345,10 @@ export class Instances {
       },
     });
     this.#instances.set(record.instanceId, instance);
-    this.#logs.set(record.instanceId, { path: engine.logFile, owner: engine.user });
+    this.#logs.set(
+      record.instanceId,
+      [engine.logFile, ...(engine.otherLogs ?? [])].map((path) => ({ path, owner: engine.user })),
+    );
     return instance;
   }
 

@@ -148,6 +148,9 @@ export class Operations {
     await found?.running;
     if (found !== undefined && hasLeftovers(found.stored)) await this.#discard(found.stored);
     this.#known.delete(key);
+    const subjects = new Set([...this.#known.values()].map(({ stored }) => this.#subjectOf(stored)));
+    for (const [subject, { isTaken }] of this.#turns)
+      if (!isTaken && !subjects.has(subject)) this.#turns.delete(subject);
     await rm(this.#path(key), { force: true });
   }
 

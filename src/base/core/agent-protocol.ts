@@ -397,3 +397,5 @@ export type AgentEvent =
   /** Every change of an instance's state. The end of a process is reported immediately. */
   | { readonly type: 'instance'; readonly at: string; readonly instance: InstanceView }
   | { readonly type: 'removed'; readonly at: string; readonly instanceId: InstanceId };
+
+export type MachineRoom = Pick<MachineStats, 'totalMemoryMb' | 'paths'>;

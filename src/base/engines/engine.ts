@@ -280,6 +280,8 @@ export interface EngineInstance extends EngineCapabilities {
   /** The first of `directories`. */
   readonly datadir: string;
   readonly logFile: string;
+  /** The agent limits their size too, if they exist. */
+  readonly otherLogs?: readonly string[];
   readonly hostaddr: string;
   /** All TCP ports that the process opens on `hostaddr`. */
   readonly ports: readonly number[];

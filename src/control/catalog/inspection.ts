@@ -1,6 +1,7 @@
 import { jobId, type JobId } from '../../base/core/ids.ts';
+import type { Fleet } from '../../base/core/metadata-size.ts';
 import type { MachineType } from '../../base/core/model.ts';
-import { listOf, oneOf } from './database/columns.ts';
+import { listOf, oneOf, dateOf } from './database/columns.ts';
 import { machineTypes } from './nodes/machines.ts';
 import { firstRow, numberOf, textOf, textOrNull, type Sql } from './database/sql.ts';
 
@@ -138,6 +139,24 @@ export function unfinishedJobs(sql: Sql): Promise<readonly UnfinishedJob[]> {
   );
 }
 
+/** The unfinished jobs that have started, with the clusters that their parameters or locks name. */
+export function begunJobs(sql: Sql) {
+  return sql.rows(
+    `SELECT job_id, job_type, started_at, locks, COALESCE(clusters, '[]') AS clusters FROM kluster_jobs
+      WHERE phase IN ('forward', 'undoing') AND started_at IS NOT NULL`,
+    [],
+    (row) => ({
+      id: jobId(numberOf(row, 'job_id')),
+      jobType: textOf(row, 'job_type'),
+      startedAt: dateOf(row, 'started_at'),
+      clusters: [
+        ...textOf(row, 'clusters').matchAll(/-?\d+/g),
+        ...textOf(row, 'locks').matchAll(/(?<="cluster:)-?\d+/g),
+      ].map(([id]) => Number(id)),
+    }),
+  );
+}
+
 export interface JobDifference {
   readonly id: JobId;
   readonly status: string;
@@ -173,4 +192,15 @@ export function deadLocks(sql: Sql): Promise<readonly DeadLock[]> {
     [],
     (row) => ({ lock: textOf(row, 'lock_name'), id: jobId(numberOf(row, 'job_id')) }),
   );
+}
+
+export async function fleetSize(sql: Sql): Promise<Fleet> {
+  const [row = {}] = await sql.rows(
+    `SELECT (SELECT COUNT(*) FROM db_clusters) AS clusters,
+            COALESCE(SUM(clustered_index_size + sum_of_other_index_sizes), 0) * @@innodb_page_size DIV 1048576 AS data_mb
+       FROM mysql.innodb_table_stats WHERE database_name = DATABASE()`,
+    [],
+    (found) => found,
+  );
+  return { clusters: numberOf(row, 'clusters'), dataMb: numberOf(row, 'data_mb') };
 }

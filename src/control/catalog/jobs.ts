@@ -361,7 +361,7 @@ export async function listJobs(sql: Sql, filter: JobFilter): Promise<readonly Jo
 
 /**
  * Deletes jobs that ended more than `days` ago, oldest first, with their steps, events and idempotency keys;
- * at most `limit`.
+ * at most `limit`. A job stays while it has work scheduled.
  * @returns the number of deleted jobs
  */
 export async function forgetEndedJobs(
@@ -370,7 +370,9 @@ export async function forgetEndedJobs(
 ): Promise<number> {
   const old = await sql.rows(
     `SELECT job_id FROM kluster_jobs
-      WHERE phase = 'ended' AND ended_at < UTC_TIMESTAMP(3) - INTERVAL ? DAY ORDER BY job_id LIMIT ?`,
+      WHERE phase = 'ended' AND ended_at < UTC_TIMESTAMP(3) - INTERVAL ROUND(? * 864e2) SECOND
+        AND NOT EXISTS (SELECT 1 FROM cluster_scheduler_jobs AS later WHERE later.job_id = kluster_jobs.job_id AND status <> 'done')
+      ORDER BY job_id LIMIT ?`,
     [String(days), String(limit)],
     parseJobId,
   );
@@ -382,7 +384,7 @@ export async function forgetEndedJobs(
   }
   await sql.execute(
     `DELETE FROM cluster_general_job_log
-      WHERE job_type IN (?, ?) AND when_ended < UTC_TIMESTAMP(6) - INTERVAL ? DAY`,
+      WHERE job_type IN (?, ?) AND when_ended < UTC_TIMESTAMP(6) - INTERVAL ROUND(? * 864e2) SECOND`,
     [...Object.values(shownBackupJobs), String(days)],
   );
   return old.length;

@@ -3,7 +3,7 @@ import type { Catalog } from '../catalog/catalog.ts';
 import type { Credential } from '../catalog/trust/credentials.ts';
 import type { OperationHost } from '../../base/client/agent-operation.ts';
 import type { AgentClients } from '../../base/client/agent.ts';
-import type { AgentDescription, InstanceView } from '../../base/core/agent-protocol.ts';
+import type { AgentDescription, InstanceView, MachineRoom } from '../../base/core/agent-protocol.ts';
 import type { InstanceId, JobId, ShardId, StorageNodeId } from '../../base/core/ids.ts';
 import type { JsonObject } from '../../base/core/json.ts';
 import type { AgentPlace, HostPort, StorageNode } from '../../base/core/model.ts';
@@ -158,7 +158,12 @@ export interface MetadataHost {
   /** Ends the manager's own supervision, because an agent has taken over the server. */
   letGo(): Promise<void>;
   /** The server, and the engines of its machine. */
-  server(): Promise<{ readonly view: InstanceView; readonly engines: AgentDescription['engines'] }>;
+  server(): Promise<{
+    readonly view: InstanceView;
+    readonly engines: AgentDescription['engines'];
+    /** Absent if a manager of an earlier version runs the server. */
+    readonly machine?: MachineRoom;
+  }>;
   /**
    * Restarts the server with this version of MySQL, unless it runs it already.
    * @throws KlusterError instance_start_failed, after an attempt to start the former version again

@@ -1,6 +1,7 @@
 import type { AgentFeature } from '../../agent/feature.ts';
 import type { Carrier } from '../../base/core/pairs/peer.ts';
 import type { Resources } from '../../base/system/resources.ts';
+import type { ReadersOfShard } from '../ha/watch/binary-log-room.ts';
 import type { WatchContext } from '../ha/watch/watch-loop.ts';
 import type { RestRoutes } from '../http/options.ts';
 import type { JobChange } from '../jobs/environment.ts';
@@ -25,6 +26,8 @@ export interface TermContext extends WatchContext {
   readonly onJobChange: (listener: (change: JobChange) => void) => void;
 }
 
+export type FindLogReaders = (term: TermContext, signal: AbortSignal) => Promise<ReadersOfShard>;
+
 /** What a feature adds to managers. */
 export interface ManagerFeature {
   readonly missions?: readonly AnyMission<Services>[];
@@ -34,6 +37,8 @@ export interface ManagerFeature {
   readonly checks?: readonly DoctorCheck[];
   readonly metrics?: readonly Gauges[];
   readonly alarms?: readonly AlarmCheck[];
+  /** What needs binary logs while no job runs. */
+  readonly logReaders?: readonly FindLogReaders[];
   readonly routes?: readonly RestRoutes<Services>[];
   readonly diagnostics?: readonly ClusterCollector[];
   /** A new leader awaits these before it repairs or opens any shard. */

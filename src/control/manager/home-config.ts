@@ -3,6 +3,7 @@ import { urlHost } from '../../base/core/url-host.ts';
 import type { Home } from './home.ts';
 import { readJsonFile, writeJsonFile } from '../../base/system/json-file.ts';
 
+const days = Type.Optional(Type.Number({ minimum: 0, maximum: 36_500 }));
 const portNumber = Type.Integer({ minimum: 1, maximum: 65_535 });
 
 /**
@@ -80,12 +81,15 @@ export const homeConfigSchema = Type.Object(
       Type.Object(
         {
           /** Ended jobs with their steps, events and idempotency keys; default 90. */
-          jobDays: Type.Optional(Type.Integer({ minimum: 0, maximum: 36_500 })),
-          /**
-           * Commit decisions of transactions over several shards, once no branch is prepared any more;
-           * default 7.
-           */
-          decisionDays: Type.Optional(Type.Integer({ minimum: 0, maximum: 36_500 })),
+          jobDays: days,
+          /** Decisions about transactions over several shards, once nobody needs them; default: one hour. */
+          decisionDays: days,
+          /** Events and earlier states of the installation; default 30. */
+          eventDays: days,
+          /** Closed alarms and their messages; default 90. */
+          alarmDays: days,
+          /** Default: for ever. */
+          auditDays: days,
         },
         { additionalProperties: false },
       ),

@@ -38,6 +38,7 @@ import { updateMachine } from '../missions/update-machine.ts';
 import { updateShardDegradeConf } from '../missions/update-shard-degrade-conf.ts';
 import { queries } from '../queries/all.ts';
 import { defineDoctor } from '../queries/doctor/doctor.ts';
+import { metadataSizeCheck } from '../queries/doctor/metadata-size.ts';
 import { type AllJobTypes, type ManagerFeature } from './feature.ts';
 
 type FeatureSteps = AddShardsSteps & DeleteShardSteps & RebuildNodeSteps;
@@ -88,7 +89,7 @@ const ownImmediateJobs: readonly ImmediateJob<Services>[] = [
 /** @param steps have names, so that the plan of a job can be read in one place */
 export function allJobTypes(features: readonly ManagerFeature[], steps: FeatureSteps): AllJobTypes {
   const guards = features.flatMap((feature) => feature.guards ?? []);
-  const doctor = defineDoctor(features.flatMap(({ checks = [] }) => checks));
+  const doctor = defineDoctor([metadataSizeCheck, ...features.flatMap(({ checks = [] }) => checks)]);
   return {
     missions: [...ownMissions(steps), ...features.flatMap(({ missions = [] }) => missions)].map((mission) =>
       guards.reduce((guarded, guard) => guard(guarded), mission),

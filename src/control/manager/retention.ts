@@ -1,159 +1,102 @@
-import type { Logger } from 'pino';
+import { errorText } from '../../base/core/errors/kluster-error.ts';
+import type { ClusterId } from '../../base/core/ids.ts';
+import { eachAtOnce } from '../../base/core/worker-pool.ts';
+import type { PeriodicWork } from '../../base/system/periodic.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { forgetCommitMarks } from '../catalog/database/commit-marks.ts';
+import type { Sql } from '../catalog/database/sql.ts';
+import { forgetTraces } from '../catalog/history/old-rows.ts';
 import { forgetEndedJobs } from '../catalog/jobs.ts';
-import type { AgentClients } from '../../base/client/agent.ts';
-import { withDeadline } from '../../base/core/abort.ts';
-import { errorText, type KlusterError } from '../../base/core/errors/kluster-error.ts';
-import { BinaryLogRoom } from '../ha/watch/binary-log-room.ts';
-import { forgetDecisions } from '../ha/watch/forget-decisions.ts';
+import { OldDecisions } from '../ha/watch/forget-decisions.ts';
 import { isStaleEpoch } from '../jobs/environment.ts';
-import { startPeriodic, type Periodic } from '../../base/system/periodic.ts';
-import type { HomeConfig } from './home-config.ts';
+import type { TermContext } from './feature.ts';
+import { repeatInTerm } from './repeat-in-term.ts';
 
-export interface RetentionOptions {
-  readonly catalog: Catalog;
-  readonly agents: AgentClients;
-  readonly logger: Logger;
-  readonly retention: HomeConfig['retention'] | undefined;
-  /** Time between rounds; default one hour. */
-  readonly intervalMs?: number;
-  /** Called when the catalog reports that another manager leads. */
-  onLostLeadership(error: KlusterError): void;
-}
+const defaultDays = { jobDays: 90, decisionDays: 1 / 24, eventDays: 30, alarmDays: 90, auditDays: 0 };
+type Days = typeof defaultDays;
 
-const defaultJobDays = 90;
-const defaultDecisionDays = 7;
-const eventDays = 30;
-const alarmDays = 90;
-const defaultIntervalMs = 3_600_000;
+const daySeconds = 86_400;
+const historyMs = 3_600_000;
+const decisionsMs = 300_000;
 /** In ms; the first round waits until the work of the start is done. */
 const firstRoundMs = 60_000;
-/** In ms; short, because a busy shard writes several GB of binary logs a minute. */
-const roomIntervalMs = 30_000;
-const roundDeadlineMs = 600_000;
 /** Per transaction. */
 const jobsAtOnce = 100;
-const marksAtOnce = 5000;
-/** Pages per round; the next round continues, so that no long transaction delays other work. */
-const jobPages = 50;
-const decisionPages = 200;
-const eventsAtOnce = 5000;
-const eventPages = 100;
+const rowsAtOnce = 2000;
+const clustersAtOnce = 2;
 
-/**
- * Deletes old records from the catalog once an hour: see `retention` in `config.json`. Checks far more often
- * whether binary logs leave enough free space on the disks of the storage nodes.
- */
-export class Retention {
-  readonly #options: RetentionOptions;
-  #loops: readonly Periodic[] = [];
+/** Short retentions need frequent rounds. */
+function pace(longestMs: number, days: readonly number[]): Pick<PeriodicWork, 'intervalMs' | 'firstMs'> {
+  const halves = days.filter((one) => one > 0).map((one) => (one * daySeconds * 1000) / 2);
+  const intervalMs = Math.max(1000, Math.min(longestMs, ...halves));
+  return { intervalMs, firstMs: Math.min(firstRoundMs, intervalMs) };
+}
 
-  constructor(options: RetentionOptions) {
-    this.#options = options;
-  }
+/** Deletes old records from the catalog: see `retention` in `config.json`. Each round goes on until none are left. */
+export function startRetention(term: TermContext): void {
+  const { services, config, resources } = term;
+  const { decisionDays, ...days } = { ...defaultDays, ...config.retention };
+  const work = (signal: AbortSignal): Promise<void> => forgetHistory(services.catalog, days, signal);
+  repeatInTerm(
+    services,
+    { name: 'deletion of old records', work, ...pace(historyMs, Object.values(days)) },
+    resources,
+  );
+  if (decisionDays === 0) return;
+  repeatInTerm(
+    services,
+    {
+      name: 'deletion of old decisions',
+      work: decisionRounds(term, decisionDays * daySeconds),
+      ...pace(decisionsMs, [decisionDays]),
+    },
+    resources,
+  );
+}
 
-  start(): void {
-    const { intervalMs = defaultIntervalMs } = this.#options;
-    const room = new BinaryLogRoom(this.#options);
-    this.#loops = [
-      startPeriodic({
-        intervalMs,
-        firstMs: Math.min(firstRoundMs, intervalMs),
-        work: (signal) => this.#round(signal),
-      }),
-      startPeriodic({
-        intervalMs: roomIntervalMs,
-        work: (signal) => this.#attempt('binary logs', signal, (bounded) => room.check(bounded)),
-      }),
-    ];
-  }
-
-  async stop(): Promise<void> {
-    await Promise.all(this.#loops.map((loop) => loop.stop()));
-  }
-
-  async #round(signal: AbortSignal): Promise<void> {
-    await this.#attempt('ended jobs', signal, (bounded) => this.#forgetJobs(bounded));
-    await this.#attempt('alarms', signal, (bounded) => this.#forgetAlarms(bounded));
-    await this.#attempt('events', signal, (bounded) => this.#forgetEvents(bounded));
-    await this.#attempt('marks of transactions', signal, (bounded) => this.#forgetMarks(bounded));
-    await this.#attempt('decisions', signal, (bounded) => this.#forgetDecisions(bounded));
-  }
-
-  async #attempt(
-    what: string,
-    signal: AbortSignal,
-    work: (signal: AbortSignal) => Promise<void>,
-  ): Promise<void> {
-    if (signal.aborted) return;
-    try {
-      await withDeadline(roundDeadlineMs, signal, work);
-    } catch (error) {
-      if (signal.aborted) return;
-      if (isStaleEpoch(error)) this.#options.onLostLeadership(error);
-      else this.#options.logger.warn({ reason: errorText(error) }, `old ${what} could not be deleted yet`);
-    }
-  }
-
-  async #forgetJobs(signal: AbortSignal): Promise<void> {
-    const { catalog, logger, retention } = this.#options;
-    const days = retention?.jobDays ?? defaultJobDays;
-    if (days === 0) return;
-    let forgotten = 0;
-    for (let page = 0; page < jobPages; page += 1) {
-      const found = await catalog.database.write(
-        (sql) => forgetEndedJobs(sql, { days, limit: jobsAtOnce }),
-        signal,
-      );
-      forgotten += found;
-      if (found < jobsAtOnce) break;
-    }
-    if (forgotten > 0) logger.info({ forgotten, days }, 'old jobs were deleted');
-  }
-
-  async #forgetAlarms(signal: AbortSignal): Promise<void> {
-    const { database, alarms } = this.#options.catalog;
-    await database.write((sql) => alarms.forget(sql, alarmDays), signal);
-  }
-
-  async #forgetEvents(signal: AbortSignal): Promise<void> {
-    const { database, events, topologySnapshots } = this.#options.catalog;
+export async function forgetHistory(
+  { database, alarms, audit, events, topologySnapshots }: Catalog,
+  { jobDays, eventDays, alarmDays, auditDays }: Omit<Days, 'decisionDays'>,
+  signal: AbortSignal,
+): Promise<void> {
+  const inPages = async (
+    limit: number,
+    forget: (sql: Sql, limit: number) => Promise<number>,
+  ): Promise<void> => {
+    for (let found = limit; found >= limit;)
+      found = await database.write((sql) => forget(sql, limit), signal);
+  };
+  await inPages(rowsAtOnce, forgetCommitMarks);
+  if (eventDays > 0) {
     await database.write((sql) => topologySnapshots.forget(sql, eventDays), signal);
-    for (let page = 0; page < eventPages; page += 1) {
-      const limits = { days: eventDays, limit: eventsAtOnce };
-      if ((await database.write((sql) => events.forget(sql, limits), signal)) < eventsAtOnce) return;
-    }
+    await inPages(rowsAtOnce, (sql, limit) => events.forget(sql, { days: eventDays, limit }));
   }
+  if (alarmDays > 0) await database.write((sql) => alarms.forget(sql, alarmDays), signal);
+  if (auditDays > 0) await inPages(rowsAtOnce, (sql, limit) => audit.forget(sql, { days: auditDays, limit }));
+  if (jobDays === 0) return;
+  await inPages(jobsAtOnce, (sql, limit) => forgetEndedJobs(sql, { days: jobDays, limit }));
+  await inPages(rowsAtOnce, (sql, limit) => forgetTraces(sql, { days: jobDays, limit }));
+}
 
-  async #forgetMarks(signal: AbortSignal): Promise<void> {
-    const { database } = this.#options.catalog;
-    for (let found = marksAtOnce; found === marksAtOnce;)
-      found = await database.write((sql) => forgetCommitMarks(sql, marksAtOnce), signal);
-  }
-
-  async #forgetDecisions(signal: AbortSignal): Promise<void> {
-    const { catalog, logger, retention } = this.#options;
-    const days = retention?.decisionDays ?? defaultDecisionDays;
-    if (days === 0) return;
-    const clusters = await catalog.database.read((sql) => catalog.clusters.list(sql), signal);
-    for (const cluster of clusters) {
-      try {
-        const limits = { days, pages: decisionPages };
-        const forgotten = await forgetDecisions(catalog, cluster, limits, signal);
-        if (forgotten > 0)
-          logger.info(
-            { cluster: cluster.id, forgotten, days },
-            'old decisions about transactions were deleted',
-          );
-      } catch (error) {
+function decisionRounds(
+  { services: { catalog, logger }, archives }: TermContext,
+  keptSeconds: number,
+): PeriodicWork['work'] {
+  let known = new Map<ClusterId, OldDecisions>();
+  return async (signal) => {
+    const clusters = await catalog.database.peek((sql) => catalog.clusters.list(sql), signal);
+    known = new Map(clusters.map((one) => [one.id, known.get(one.id) ?? new OldDecisions(catalog, one)]));
+    await eachAtOnce(known, clustersAtOnce, async ([cluster, decisions]) => {
+      const storedAt = archives.storedUntil((archive) => archive.cluster === cluster);
+      const unarchivedSeconds = storedAt === null ? null : (Date.now() - storedAt) / 1000;
+      await decisions.round({ keptSeconds, unarchivedSeconds }, signal).catch((error: unknown) => {
         if (signal.aborted || isStaleEpoch(error)) throw error;
         // The cluster may be being created or deleted, or a shard may be down.
         logger.info(
-          { cluster: cluster.id, reason: errorText(error) },
+          { cluster, reason: errorText(error) },
           'old decisions about transactions could not be deleted yet',
         );
-      }
-    }
-  }
+      });
+    });
+  };
 }

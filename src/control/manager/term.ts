@@ -28,6 +28,7 @@ import { readTopology, recordedTopology } from '../queries/cluster-map.ts';
 import { managementNow } from '../queries/management.ts';
 import { startAlarmMessages } from './alarms/alarm-messages.ts';
 import { startAlarms } from './alarms/alarm-watch.ts';
+import { startLogPurging } from './binary-logs.ts';
 import { DefinitionWatch } from './definition-watch.ts';
 import { EventLog } from './events/event-log.ts';
 import { jobChanges } from './events/topology-changes.ts';
@@ -36,13 +37,14 @@ import { type ManagerParts, type TermContext } from './feature.ts';
 import type { Home } from './home.ts';
 import type { JobMetrics } from './manager-metrics.ts';
 import { apiScheme, type HomeConfig } from './home-config.ts';
+import { startMetadataSizing } from './metadata-sizing.ts';
 import type { Peers } from './peers.ts';
 import type { MetadataServer } from './metadata/metadata-server.ts';
 import { openMetadataReading } from './metadata/metadata-reading.ts';
 import { MetadataUpkeep } from './metadata/metadata-upkeep.ts';
 import { Resources } from '../../base/system/resources.ts';
 import { startWatches } from './repeat-in-term.ts';
-import { Retention } from './retention.ts';
+import { startRetention } from './retention.ts';
 import { withStartRetries } from './start-retries.ts';
 import { makeWatches, type Watches } from './watches.ts';
 
@@ -242,7 +244,7 @@ export class Term {
   }
 
   async #begin(onLeading: () => void): Promise<void> {
-    const { metadata, config, leaderLease } = this.#options;
+    const { metadata, leaderLease } = this.#options;
     const { catalog } = this.services;
     const holder = `${colonAddress(this.#at)} pid ${String(process.pid)}`;
     if (leaderLease !== undefined) {
@@ -289,13 +291,7 @@ export class Term {
       this.#resources,
     );
     this.#topologyWatch.start();
-    const retention = new Retention({
-      ...this.services,
-      retention: config.retention,
-      onLostLeadership: (error) => this.#lose(error),
-    });
-    retention.start();
-    this.#resources.add('retention', () => retention.stop());
+
     await this.jobs.start();
     this.#clock.mark('jobs resumed');
     this.#resources.add('jobs', () => this.jobs.stop());
@@ -343,10 +339,16 @@ export class Term {
       onLostLeadership: (error) => this.#lose(error),
       onJobChange: (listener) => this.#jobListeners.push(listener),
     };
+    startRetention(term);
+    startMetadataSizing(term);
+    const heldLogs = startLogPurging(
+      term,
+      features.flatMap(({ logReaders = [] }) => logReaders),
+    );
     startAlarms(
       {
         services,
-        checks: features.flatMap(({ alarms = [] }) => alarms),
+        checks: [heldLogs, ...features.flatMap(({ alarms = [] }) => alarms)],
         readTopology: (signal) => this.topology(signal),
         readManagers: (signal) => managementNow(services, () => null, signal),
       },

@@ -18,6 +18,8 @@ export interface ArchiveState {
   readonly error: string;
 }
 
+type ArchiveOwner = Pick<ArchiveState, 'cluster' | 'shard'>;
+
 export interface KnownArchive extends ArchiveState {
   readonly seenAt: number;
 }
@@ -28,15 +30,26 @@ const freshMs = 30_000;
 /** The last known state of all archives. */
 export class ArchiveStates {
   readonly #states = new Map<string, KnownArchive>();
+  #wanted: ReadonlyMap<string, ArchiveOwner> | null = null;
 
   /** @param key identifies the archive */
   note(key: string, state: ArchiveState): void {
     this.#states.set(key, { ...state, seenAt: Date.now() });
   }
 
-  /** Removes all other archives. */
-  keep(keys: ReadonlySet<string>): void {
-    for (const key of this.#states.keys()) if (!keys.has(key)) this.#states.delete(key);
+  /** Sets the archives that should exist, by their keys, and removes all others. */
+  keep(wanted: ReadonlyMap<string, ArchiveOwner>): void {
+    this.#wanted = wanted;
+    for (const key of this.#states.keys()) if (!wanted.has(key)) this.#states.delete(key);
+  }
+
+  /** In ms since 1970: the chosen archives have all earlier commits. 0 while this is unknown; null if there are none. */
+  storedUntil(isChosen: (archive: ArchiveOwner) => boolean): number | null {
+    if (this.#wanted === null) return 0;
+    let until: number | null = null;
+    for (const [key, owner] of this.#wanted)
+      if (isChosen(owner)) until = Math.min(until ?? Infinity, this.#states.get(key)?.storedAt ?? 0);
+    return until;
   }
 
   /** Null if the shard was never backed up, or nothing is known yet. */

@@ -2,6 +2,7 @@ import type { Feature } from '../../control/cli/feature.ts';
 import { addBackupCommands } from './cli/commands/backup.ts';
 import { addFetchOldDataCommand } from './cli/commands/fetch-old-data.ts';
 import { addFetchTableCommand } from './cli/commands/fetch-table.ts';
+import { archiveReaders } from './manager/archive-watch.ts';
 import { startBackups } from './manager/start-backups.ts';
 import { createBackupStorage } from './missions/backup-storage/create.ts';
 import { deleteBackupStorage } from './missions/backup-storage/delete.ts';
@@ -40,6 +41,7 @@ export const backupsFeature: Feature = {
   immediateJobs: [getBackupStorage, listBackups, takeBackupKey, updateBackupRetention, findBackupsJob],
   checks: [backupsCheck],
   metrics: [backupGauges],
+  logReaders: [archiveReaders],
   loops: [startBackups],
   commands: [addBackupCommands, addFetchTableCommand, addFetchOldDataCommand],
   unlisted: [findBackupsJob, importBackups],

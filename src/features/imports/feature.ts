@@ -2,7 +2,7 @@ import type { Feature } from '../../control/cli/feature.ts';
 import { startWatches } from '../../control/manager/repeat-in-term.ts';
 import { addImportCommands } from './cli/commands/import.ts';
 import { importAlarms } from './manager/alarms.ts';
-import { watchImports } from './manager/import-watch.ts';
+import { watchImports, importReaders } from './manager/import-watch.ts';
 import { checkImport } from './missions/check-import.ts';
 import { cancelImport, finishImport } from './missions/end-import.ts';
 import { compareImport } from './missions/follow-steps.ts';
@@ -31,6 +31,7 @@ export const importsFeature: Feature = {
   checks: [importsCheck],
   metrics: [importGauges],
   alarms: [importAlarms],
+  logReaders: [importReaders],
   loops: [(term) => startWatches(watchImports(term, term.services), term.resources)],
   commands: [addImportCommands],
   unlisted: [...missions, ...immediateJobs],

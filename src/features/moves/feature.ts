@@ -4,7 +4,7 @@ import { lostWaysBack } from './manager/alarms.ts';
 import { startRequestedMoves } from './manager/requested-moves.ts';
 import { startScheduledDrops } from './manager/scheduled-drops.ts';
 import { startTableChanges } from './manager/table-changes.ts';
-import { watchWaysBack } from './manager/ways-back-watch.ts';
+import { watchWaysBack, wayBackReaders } from './manager/ways-back-watch.ts';
 import { changeTable } from './missions/change-table/mission.ts';
 import { expandCluster } from './missions/expand-cluster/mission.ts';
 import { pauseMove, resumeMove } from './missions/expand-cluster/pause-move.ts';
@@ -32,6 +32,7 @@ export const movesFeature: Feature = {
   immediateJobs: [getExpandTableList, setCutover, pauseMove, resumeMove],
   checks: [oldTablesCheck],
   alarms: [lostWaysBack],
+  logReaders: [wayBackReaders],
   loops: [
     ({ services, resources }) => startScheduledDrops(services, resources),
     ({ services, resources }) => startRequestedMoves(services, resources),

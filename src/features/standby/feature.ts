@@ -2,7 +2,7 @@ import type { Feature } from '../../control/cli/feature.ts';
 import { startWatches } from '../../control/manager/repeat-in-term.ts';
 import { addStandbyCommands } from './cli/commands/standby.ts';
 import { pairAlarms } from './manager/alarms.ts';
-import { startFollowerRemovals, watchPairs } from './manager/pair-watch.ts';
+import { startFollowerRemovals, watchPairs, standbyReaders } from './manager/pair-watch.ts';
 import { copyStandbyShards } from './missions/copy/mission.ts';
 import { createRcr } from './missions/create/mission.ts';
 import { rcrDrill } from './missions/drill/mission.ts';
@@ -39,6 +39,7 @@ export const standbyFeature: Feature = {
   metrics: [pairGauges],
   alarms: [pairAlarms],
   beforeRepairs: [askPeersFirst],
+  logReaders: [standbyReaders],
   loops: [
     ({ services, resources }) => startFollowerRemovals(services, resources),
     (term) => startWatches(watchPairs(term, term.services), term.resources),

@@ -81,5 +81,12 @@ describe('the audit log', () => {
     expect(await log.verify(signal())).toEqual({ rows: 300, first_wrong: null });
     await change('DELETE FROM kluster_audit WHERE id = 7');
     expect(await log.verify(signal())).toEqual({ rows: 6, first_wrong: 7 });
+    // Its retention hides no change, and nobody else can move its beginning.
+    expect(await database.write((sql) => catalog.audit.forget(sql, { days: 1, limit: 100 }))).toBe(0);
+    expect(await database.write((sql) => catalog.audit.forget(sql, { days: 0, limit: 100 }))).toBe(6);
+    expect(await log.verify(signal())).toEqual({ rows: 0, first_wrong: 7 });
+    expect(await log.list({ limit: 5, before: 9 })).toMatchObject([{ id: 8 }]);
+    await change("UPDATE kluster_audit SET entry = CONCAT('1', entry) WHERE id = 0");
+    expect(await log.verify(signal())).toEqual({ rows: 0, first_wrong: 1 });
   });
 });

@@ -1,11 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Catalog } from '../../../src/control/catalog/catalog.ts';
+import { forgottenUntil } from '../../../src/control/catalog/logs/commit-log.ts';
 import { clusterScope } from '../../../src/control/catalog/trust/credentials.ts';
 import type { MetadataDatabase } from '../../../src/control/catalog/database/database.ts';
 import { forgetEndedJobs } from '../../../src/control/catalog/jobs.ts';
 import { numberOf, textOf } from '../../../src/control/catalog/database/sql.ts';
 import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
-import { forgetDecisions } from '../../../src/control/ha/watch/forget-decisions.ts';
+import { OldDecisions } from '../../../src/control/ha/watch/forget-decisions.ts';
+import { forgetHistory } from '../../../src/control/manager/retention.ts';
 import { makeCluster, newMachine } from '../../support/catalog/catalog-fixtures.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 
@@ -120,7 +122,29 @@ describe('old jobs', () => {
   });
 });
 
+it('what jobs and failovers leave in other tables is deleted too, also after parts of a day', async () => {
+  const tables = {
+    rbr_consfailover: 'timestamp',
+    cluster_coldbackups: 'end_ts',
+    table_move_jobs: 'when_started',
+  };
+  for (const [table, column] of Object.entries(tables))
+    await database.write((sql) =>
+      sql.execute(
+        `INSERT INTO ${table} (id, ${column}) VALUES (101, NOW() - INTERVAL 8 HOUR), (102, NOW() - INTERVAL 5 HOUR)`,
+      ),
+    );
+  await forgetHistory(
+    catalog,
+    { jobDays: 0.25, eventDays: 0.25, alarmDays: 0.25, auditDays: 0.25 },
+    signal(),
+  );
+  for (const table of Object.keys(tables)) expect(await left(table, 'id'), table).toEqual([102]);
+});
+
 describe('old decisions of compute nodes', () => {
+  const needs = { keptSeconds: 3600, unarchivedSeconds: null };
+
   /** A cluster whose shard uses the server of this test as its primary. */
   async function cluster(name: string, primary: 'here' | 'nowhere') {
     const host = primary === 'here' ? server.hostaddr : '127.0.3.8';
@@ -177,18 +201,38 @@ describe('old decisions of compute nodes', () => {
       `XA END ${branch}`,
       `XA PREPARE ${branch}`,
     );
-    const forget = () => forgetDecisions(catalog, made, { days: 7, pages: 10 }, signal());
-    expect(await forget()).toBe(2);
+    const old = new OldDecisions(catalog, made);
+    const forget = () => old.round(needs, signal());
+    expect([await forget(), await forget()]).toEqual([0, 2]);
     expect(await decided()).toEqual([2, 3, 5]);
     await xa(`XA COMMIT ${branch}`);
-    expect(await forget()).toBe(1);
+    expect([await forget(), await forget()]).toEqual([0, 1]);
+    // The compute node does not answer, so it may still ask for these.
     expect(await decided()).toEqual([3, 5]);
+
+    // More than any limit per round, beside a closed commit gate.
+    await xa(
+      'SET SESSION cte_max_recursion_depth = 200000',
+      `INSERT INTO commit_log_remembers (comp_node_id, txn_id, next_txn_cmd, prepare_ts)
+         WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 120000)
+         SELECT ${String(comp.id)}, i, 'commit', NOW() - INTERVAL 9 DAY FROM n`,
+    );
+    await database.read(async (sql) => {
+      await sql.rows(
+        'SELECT 1 FROM commit_log_remembers FORCE INDEX (PRIMARY) WHERE id >= 9223372036854775807 FOR SHARE',
+        [],
+        () => null,
+      );
+      expect(await forget()).toBe(120_000);
+    });
+    expect(await decided()).toEqual([3, 5]);
+    expect(await database.administer((session) => forgottenUntil(session, 'remembers'))).toBeGreaterThan(0);
   });
 
   it('stay while a shard does not answer', async () => {
     const { made, decide, decided } = await cluster('unreachable', 'nowhere');
     await decide(1, 'commit', 30);
-    await expect(forgetDecisions(catalog, made, { days: 7, pages: 10 }, signal())).rejects.toThrow(/connect/);
+    await expect(new OldDecisions(catalog, made).round(needs, signal())).rejects.toThrow(/connect/);
     expect(await decided()).toEqual([1]);
   });
 });

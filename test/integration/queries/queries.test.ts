@@ -2,9 +2,11 @@ import { pino } from 'pino';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { instanceId } from '../../../src/base/core/ids.ts';
 import type { Json } from '../../../src/base/core/json.ts';
+import { pause } from '../../../src/base/core/timing.ts';
 import { binaryLogs } from '../../../src/base/engines/mysql/replication/binary-logs.ts';
 import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
-import { BinaryLogRoom } from '../../../src/control/ha/watch/binary-log-room.ts';
+import type { ReaderOfLogs } from '../../../src/control/ha/act/purge-logs.ts';
+import { BinaryLogRoom, type BinaryLogRoomOptions } from '../../../src/control/ha/watch/binary-log-room.ts';
 import { answerImmediately } from '../../../src/control/http/immediate.ts';
 import { immediateJobs } from '../../../src/main/job-types.ts';
 import { countJobs } from '../../../src/control/queries/count-jobs.ts';
@@ -151,6 +153,44 @@ describe('binary logs on a disk with too little room', () => {
       await session.execute('SET GLOBAL super_read_only = ON');
     });
 
+  const roomWith = (options: Partial<BinaryLogRoomOptions>, ...readers: readonly ReaderOfLogs[]) =>
+    new BinaryLogRoom({
+      ...cluster.services,
+      leastMb: () => 0,
+      readers: () => Promise.resolve(() => readers),
+      ...options,
+    });
+  const takeAlarms = () =>
+    cluster.services.catalog.database.write(async (sql) => {
+      const alarms = await cluster.services.catalog.alarms.list(sql, { limit: 9 });
+      await sql.execute('DELETE FROM cluster_alarm_info');
+      return alarms.map(({ message }) => message);
+    });
+
+  it('stay for a reader, also after their expiry, and go with an alarm before the disk is full', async () => {
+    const expireAfter = (seconds: number) =>
+      withMysql(source, signal, (session) =>
+        session.query(`SET GLOBAL binlog_expire_logs_seconds = ${String(seconds)}`),
+      );
+    const slow = { name: 'the archive', has: 0 };
+    await expireAfter(1);
+    await writeTwoLogs('expired');
+    await pause(2000);
+    await writeTwoLogs('read');
+    const count = await logs();
+    expect(count).toBeGreaterThan(4);
+    await roomWith({ free: 1 }, slow).check(signal);
+    expect(await logs()).toBe(count);
+    await roomWith({ free: 0 }, { ...slow, has: Date.now() + 70_000 }).check(signal);
+    expect(await logs()).toBeLessThanOrEqual(3);
+    expect(await takeAlarms()).toEqual([]);
+    await expireAfter(604_800);
+    await writeTwoLogs('lost');
+    await roomWith({ free: 1, leastMb: (totalMb) => totalMb }, slow).check(signal);
+    expect(await logs()).toBe(1);
+    expect(await takeAlarms()).toEqual([expect.stringContaining('needed by the archive')]);
+  });
+
   it('are deleted early, but not while a node needs them', async () => {
     const { services, clusterId } = cluster;
     const { catalog } = services;
@@ -167,9 +207,9 @@ describe('binary logs on a disk with too little room', () => {
       monitor: management,
     } as const;
     const id = await catalog.database.write((sql) => catalog.storageNodes.insert(sql, other));
-    const room = new BinaryLogRoom({ ...services, free: 1 });
+    const room = roomWith({ free: 1 });
     await writeTwoLogs('seen');
-    await new BinaryLogRoom({ ...services, free: 0 }).check(signal);
+    await roomWith({ free: 0 }).check(signal);
     expect(await logs()).toBeGreaterThan(2);
     await room.check(signal);
     expect(await logs()).toBe(1);
@@ -177,17 +217,18 @@ describe('binary logs on a disk with too little room', () => {
     await replica.stop();
     const said: string[] = [];
     const logger = pino({ level: 'debug' }, { write: (line) => said.push(line) });
-    const calm = new BinaryLogRoom({ ...services, logger, free: 0 });
+    const calm = roomWith({ logger, free: 0 });
     for (const _ of [1, 2]) await calm.check(signal);
     // The second time, the disk has enough space and the nodes have just been asked.
-    expect(said.filter((line) => line.includes('the progress of a node is unknown'))).toHaveLength(1);
+    expect(said.filter((line) => line.includes('are kept for now'))).toHaveLength(1);
     await writeTwoLogs('unseen');
     await room.check(signal);
     expect(await logs()).toBe(3);
     // A newly started manager does not know yet what the node has.
-    await new BinaryLogRoom({ ...services, free: 1 }).check(signal);
+    await roomWith({ free: 1 }).check(signal);
     expect(await logs()).toBe(3);
-    await new BinaryLogRoom({ ...services, free: 1, awayMs: 0 }).check(signal);
+    await roomWith({ free: 1, awayMs: 0 }).check(signal);
+    expect(await takeAlarms()).toEqual([expect.stringContaining('needed by the node')]);
     expect(await logs()).toBe(1);
     await catalog.database.write((sql) => catalog.storageNodes.remove(sql, id));
   });

@@ -3,7 +3,9 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { StorageNode } from '../../../src/base/core/model.ts';
 import { pause } from '../../../src/base/core/timing.ts';
 import { isSuperReadOnly } from '../../../src/base/engines/mysql/replication/read-only.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
 import { connectionLimit } from '../../../src/base/engines/mysql/variables/sizes.ts';
+import { readMetadataCredentials } from '../../../src/control/manager/secrets.ts';
 import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts';
 import { loadOfManagement } from '../../support/catalog/metadata-load.ts';
 import { TestInstallation } from '../../support/installation.ts';
@@ -17,6 +19,7 @@ beforeAll(async () => {
   installation = await TestInstallation.start(await scratchDirectory(), {
     network: '127.0.150',
     machines: 1,
+    metadataOnMachine: true,
   });
   probe = await CatalogProbe.open(installation.home);
   const job = await installation.done('create_cluster', {
@@ -79,3 +82,28 @@ it('a shard fails over while the metadata server accepts no connections, and req
     }
   });
 }, 120_000);
+
+it('the metadata servers grow with the catalog while they run, and the doctor says when they are too small', async () => {
+  await installation.done('add_nodes', { cluster_id: '-1', nodes: '1' });
+  await probe.change(`INSERT INTO mysql.innodb_table_stats (database_name, table_name, n_rows, clustered_index_size, sum_of_other_index_sizes)
+       VALUES (DATABASE(), 'large', 1, 400 * 64, 0)`);
+  const { user, password } = (await readMetadataCredentials(installation.home)) ?? expect.fail('no account');
+  const sizes = `SELECT @@innodb_buffer_pool_size >> 20 AS pool, @@innodb_redo_log_capacity >> 20 AS redo,
+    (SELECT COUNT(*) FROM performance_schema.replication_applier_status_by_worker WHERE SERVICE_STATE = 'ON') AS appliers`;
+  const { nodes } = (await installation.client.status()).metadata;
+  expect(nodes).toHaveLength(2);
+  for (const { hostaddr, port, role } of nodes)
+    await eventually(async () => {
+      expect(
+        await withMysql({ hostaddr, port, user, password }, AbortSignal.timeout(5000), (session) =>
+          session.query(sizes),
+        ),
+      ).toEqual([{ pool: 128, redo: 128, appliers: role === 'source' ? 0 : 4 }]);
+    }, 120_000);
+  await eventually(() => probe.change('SET GLOBAL innodb_buffer_pool_size = 67108864'));
+  await eventually(async () => {
+    expect(
+      JSON.stringify(await installation.client.submit({ job_type: 'doctor', paras: {}, user_name: 'test' })),
+    ).toContain('metadata_too_small');
+  });
+}, 400_000);

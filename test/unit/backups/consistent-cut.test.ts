@@ -7,6 +7,7 @@ import {
   type ConsistentCut,
   type LoggedStep,
   type ShardTail,
+  withForgotten,
 } from '../../../src/features/backups/core/consistent-cut.ts';
 
 interface Happened {
@@ -158,4 +159,21 @@ test.each([
     { shard: 2, names: new Set(later), completeUntil },
   ]);
   expect([...consistentCut({ tails, decisions, decided: new Set() }).ends.keys()]).toEqual(ended);
+});
+
+test('the last commits of a quiet cluster are restored after their decisions were deleted', () => {
+  const steps = (['prepare', 'commit'] as const).map((step, index) => ({
+    step,
+    name: '1-1-1',
+    gtid: String(index),
+    committedAt: 10 + index,
+  }));
+  const input = {
+    tails: [0, 1].map((shard) => ({ shard, knownFrom: 0, steps })),
+    decisions: new Map(),
+    decided: new Set<string>(),
+  };
+  const cut = (until: number) => consistentCut({ ...input, decisions: withForgotten(input, until) });
+  expect(cut(20)).toEqual({ ends: new Map(), commits: [], aborts: [] });
+  expect(cut(5).aborts).toEqual(['1-1-1']);
 });

@@ -8,6 +8,8 @@ export type AlarmType =
   | 'proxy_exception'
   | 'shard_exception'
   | 'ddl_blocked'
+  | 'binary_logs_held'
+  | 'binary_logs_lost'
   | 'manager_offline'
   | 'metadata_exception'
   | 'import_exception'

@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { join, dirname } from 'node:path';
 import type { MysqlInstanceSpec } from './spec.ts';
 import type { InstanceId } from '../../core/ids.ts';
 import type { EngineUser } from '../../system/engine-user.ts';
@@ -72,3 +72,9 @@ export function mysqlLayout(id: InstanceId, spec: MysqlInstanceSpec): MysqlLayou
     socket: join(sockets, 'mysqld.sock'),
   };
 }
+
+/** The logs that an operator can turn on, by their variables. */
+export const queryLogs = ({ errorLog }: MysqlLayout) => ({
+  slow_query_log_file: join(dirname(errorLog), 'slow.log'),
+  general_log_file: join(dirname(errorLog), 'general.log'),
+});

@@ -2,7 +2,7 @@ import type { MysqlInstanceSpec } from './spec.ts';
 import type { MysqlInstallation } from '../installation/installation.ts';
 import type { CertificateFiles } from '../machine-certificate.ts';
 import { mysqlDialect } from './dialect.ts';
-import type { MysqlLayout } from './layout.ts';
+import { type MysqlLayout, queryLogs } from './layout.ts';
 import { profileOptions } from './profile.ts';
 import { liveOptions } from './variables/live-options.ts';
 
@@ -51,6 +51,7 @@ function places({ layout, installation }: MysqlOptionsInput): MysqlOptions {
     log_bin: `${layout.binlog}/binlog`,
     relay_log: `${layout.binlog}/relay`,
     log_error: layout.errorLog,
+    ...queryLogs(layout),
     pid_file: layout.pidFile,
     socket: layout.socket,
     secure_file_priv: 'NULL',
@@ -75,6 +76,8 @@ const durability: MysqlOptions = {
   log_replica_updates: 'ON',
   max_binlog_size: '256M',
   binlog_expire_logs_seconds: '604800',
+  // The manager deletes expired logs, because only it knows their readers.
+  binlog_expire_logs_auto_purge: 'OFF',
 };
 
 /** Only the manager that leads makes a node writable or starts its replication. */

@@ -3,7 +3,7 @@ import type { Sql } from './sql.ts';
 
 /** Tables that only record what has happened, and are written all the time. No loop waits for their rows. */
 const history =
-  /^\s*(?:INSERT INTO|UPDATE|DELETE FROM) `?(?:kluster_job|cluster_general_job_log|kluster_events|kluster_audit|kluster_commit_marks|commit_log_)/;
+  /^\s*(?:INSERT INTO|UPDATE|DELETE FROM) `?(?:kluster_job|cluster_general_job_log|kluster_events|kluster_audit|kluster_commit_marks|kluster_sequences|commit_log_)/;
 
 /** Calls `changed` when a statement has written a row outside of the history. */
 export function noticingChanges(sql: Sql, changed: () => void): Sql {

@@ -40,13 +40,14 @@ export async function newTerm(session: SqlSession, holder: string, atLeast: numb
   return next;
 }
 
+/** Not by performance_schema.threads, which has only the first 128 threads of a metadata server. */
 export async function killLeadershipHolders(session: SqlSession): Promise<void> {
   const holders = await session.rows(
-    `SELECT DISTINCT threads.PROCESSLIST_ID AS id
+    `SELECT DISTINCT holder.trx_mysql_thread_id AS id
        FROM performance_schema.data_locks AS locks
-       JOIN performance_schema.threads AS threads ON threads.THREAD_ID = locks.THREAD_ID
+       JOIN information_schema.INNODB_TRX AS holder ON holder.trx_id = locks.ENGINE_TRANSACTION_ID
       WHERE locks.OBJECT_SCHEMA = DATABASE() AND locks.OBJECT_NAME = 'kluster_leadership'
-        AND locks.LOCK_STATUS = 'GRANTED' AND threads.PROCESSLIST_ID <> CONNECTION_ID()`,
+        AND locks.LOCK_STATUS = 'GRANTED' AND holder.trx_mysql_thread_id <> CONNECTION_ID()`,
   );
   for (const holder of holders) await disconnect(session, numberOf(holder, 'id'));
 }

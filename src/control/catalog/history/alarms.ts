@@ -94,6 +94,14 @@ export class Alarms {
     for (const problem of problems.filter(({ key }) => !open.includes(key))) await this.#open(sql, problem);
   }
 
+  /** For something that has happened once. The alarm lasts until a user handles it; meanwhile the shard gets no second one. */
+  async raise(sql: Sql, problem: Omit<Problem, 'key'>): Promise<void> {
+    const same =
+      "SELECT 1 FROM cluster_alarm_info WHERE status = 'unhandled' AND alarm_type = ? AND shardid <=> ?";
+    if (await firstRow(sql, same, [problem.type, problem.shardId], () => true)) return;
+    await this.#open(sql, { ...problem, key: null });
+  }
+
   /** Newest first. */
   list(sql: Sql, { lasting, before, limit, clusters }: AlarmFilter): Promise<readonly AlarmJson[]> {
     const wanted = [lasting, before].map((value) => (value === undefined ? null : String(Number(value))));
@@ -126,16 +134,16 @@ export class Alarms {
   async forget(sql: Sql, days: number): Promise<void> {
     await sql.execute(
       `DELETE FROM cluster_alarm_info
-        WHERE open_problem IS NULL AND status <> 'unhandled' AND occur_timestamp < NOW(6) - INTERVAL ? DAY`,
+        WHERE open_problem IS NULL AND status <> 'unhandled' AND occur_timestamp < NOW(6) - INTERVAL ROUND(? * 864e2) SECOND`,
       [String(days)],
     );
     await sql.execute(
-      'DELETE FROM cluster_alarm_push_log WHERE create_at < UNIX_TIMESTAMP(NOW(6) - INTERVAL ? DAY)',
+      'DELETE FROM cluster_alarm_push_log WHERE create_at < UNIX_TIMESTAMP(NOW(6) - INTERVAL ROUND(? * 864e2) SECOND)',
       [String(days)],
     );
   }
 
-  async #open(sql: Sql, problem: Problem): Promise<void> {
+  async #open(sql: Sql, problem: Omit<Problem, 'key'> & { readonly key: string | null }): Promise<void> {
     const { key, type, level, clusterId, shardId, computeNodeId, jobId, info } = problem;
     const { insertId } = await sql.execute(
       `INSERT INTO cluster_alarm_info

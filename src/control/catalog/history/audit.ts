@@ -19,6 +19,8 @@ const rowOf = (row: SqlRow): AuditRow => ({
   code: textOf(row, 'code'),
 });
 
+const entryOf = ({ entry }: AuditRow): AuditEntry => JSON.parse(entry) as AuditEntry;
+
 /**
  * The audit log (kluster_audit). The code of each row depends on all earlier rows, so that changes are
  * detected.
@@ -50,11 +52,11 @@ export class Audit {
     { limit, before }: { readonly limit: number; readonly before: number },
   ): Promise<readonly AuditEntryJson[]> {
     return sql.rows(
-      'SELECT id, entry, code FROM kluster_audit WHERE id < ? ORDER BY id DESC LIMIT ?',
+      'SELECT id, entry, code FROM kluster_audit WHERE id > 0 AND id < ? ORDER BY id DESC LIMIT ?',
       [before, limit],
       (row) => {
-        const { id, entry } = rowOf(row);
-        return { id, ...(JSON.parse(entry) as AuditEntry) };
+        const found = rowOf(row);
+        return { id: found.id, ...entryOf(found) };
       },
     );
   }
@@ -64,7 +66,8 @@ export class Audit {
    * detected.
    */
   async verify(sql: Sql): Promise<AuditVerdictJson> {
-    for (let last = nothing; ;) {
+    const start = await this.#start(sql);
+    for (let last = start; ;) {
       const rows = await sql.rows(
         'SELECT id, entry, code FROM kluster_audit WHERE id > ? ORDER BY id LIMIT ?',
         [last.id, rowsAtOnce],
@@ -73,11 +76,49 @@ export class Audit {
       for (const row of rows) {
         const expected = this.#after(last, row.entry);
         if (row.id !== expected.id || row.code !== expected.code)
-          return { rows: last.id, first_wrong: expected.id };
+          return { rows: last.id - start.id, first_wrong: expected.id };
         last = row;
       }
-      if (rows.length < rowsAtOnce) return { rows: last.id, first_wrong: null };
+      if (rows.length < rowsAtOnce) return { rows: last.id - start.id, first_wrong: null };
     }
+  }
+
+  /**
+   * Deletes the oldest entries, but neither the newest one, nor one from a changed entry on. Row 0 says where the log begins then.
+   * @returns the number of deleted entries
+   */
+  async forget(
+    sql: Sql,
+    { days, limit }: { readonly days: number; readonly limit: number },
+  ): Promise<number> {
+    const start = await this.#start(sql);
+    const rows = await sql.rows(
+      'SELECT id, entry, code FROM kluster_audit WHERE id > ? ORDER BY id LIMIT ?',
+      [start.id, String(limit + 1)],
+      rowOf,
+    );
+    let last = start;
+    for (const row of rows.slice(0, -1)) {
+      if (row.id !== last.id + 1 || row.code !== this.#after(last, row.entry).code) break;
+      if (Date.parse(entryOf(row).at) > Date.now() - days * 86_400_000) break;
+      last = row;
+    }
+    if (last === start) return 0;
+    const entry = `${String(last.id)} ${last.code}`;
+    await sql.execute('DELETE FROM kluster_audit WHERE id <= ?', [last.id]);
+    await sql.execute('INSERT INTO kluster_audit (id, entry, code) VALUES (0, ?, ?)', [
+      entry,
+      auditCode(this.#key, entry),
+    ]);
+    return last.id - start.id;
+  }
+
+  /** The last deleted row, without its entry. */
+  async #start(sql: Sql): Promise<AuditRow> {
+    const row = await firstRow(sql, 'SELECT id, entry, code FROM kluster_audit WHERE id = 0', [], rowOf);
+    if (row === undefined || row.code !== auditCode(this.#key, row.entry)) return nothing;
+    const [id, code = ''] = row.entry.split(' ');
+    return { id: Number(id), entry: '', code };
   }
 
   #after(last: AuditRow, entry: string): AuditRow {

@@ -93,9 +93,10 @@ export class InstallationEvents {
   ): Promise<number> {
     const { affectedRows } = await sql.execute(
       `DELETE FROM kluster_events
-        WHERE at < UTC_TIMESTAMP(3) - INTERVAL ? DAY AND NOT JSON_VALUE(event, '$.change') <=> 'gone'
-        ORDER BY sequence LIMIT ?`,
-      [String(days), String(limit)],
+        WHERE at < UTC_TIMESTAMP(3) - INTERVAL ROUND(? * 864e2) SECOND AND NOT JSON_VALUE(event, '$.change') <=> 'gone'
+          AND sequence < ? ORDER BY sequence LIMIT ?`,
+      // The next leader continues with the number of the newest event.
+      [String(days), await this.newest(sql), String(limit)],
     );
     return affectedRows;
   }

@@ -94,7 +94,7 @@ export class TopologySnapshots {
     await sql.execute(
       `DELETE FROM kluster_topology_snapshots
         WHERE at < (SELECT begin FROM (SELECT MAX(at) AS begin FROM kluster_topology_snapshots
-                                        WHERE at < UTC_TIMESTAMP(3) - INTERVAL ? DAY) AS kept)`,
+                                        WHERE at < UTC_TIMESTAMP(3) - INTERVAL ROUND(? * 864e2) SECOND) AS kept)`,
       [String(days)],
     );
   }

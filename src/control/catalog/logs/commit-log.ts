@@ -2,7 +2,7 @@ import Type from 'typebox';
 import Value from 'typebox/value';
 import { branchName, type GlobalTransaction } from '../../../base/core/global-transaction.ts';
 import { quoteIdentifier } from '../../../base/engines/mysql/session/quote.ts';
-import type { SqlSession } from '../../../base/engines/sql.ts';
+import { type SqlSession, textOrNull } from '../../../base/engines/sql.ts';
 import { commitLogTable } from './cluster-logs.ts';
 import { oneOf } from '../database/columns.ts';
 import { firstRow, numberOf, textOf, type Sql } from '../database/sql.ts';
@@ -12,11 +12,23 @@ const ShardNumbers = Type.Array(Type.Integer());
 const decisions = ['commit', 'abort'] as const;
 export type Decision = (typeof decisions)[number];
 
-/** An entry with a decision to commit. */
-export interface CommitDecision {
-  readonly id: bigint;
-  readonly transaction: GlobalTransaction;
-  readonly ageSeconds: number;
+/** Decisions of one compute node that nobody needs any more. */
+export interface Needless {
+  readonly compId: number;
+  /** Those before these times, in seconds since 1970 by the clock of the metadata server. */
+  readonly before: Readonly<Record<Decision, number>>;
+  /** Except for the transactions with these numbers. */
+  readonly kept: readonly bigint[];
+}
+
+const forgottenName = (clusterName: string): string => `forgotten:${clusterName}`;
+
+/** In µs since 1970; earlier decisions may have been deleted. Works on any server with a copy of the metadata. */
+export async function forgottenUntil(session: SqlSession, clusterName: string): Promise<number> {
+  const [row] = await session.rows('SELECT newest FROM kluster_sequences WHERE name = ?', [
+    forgottenName(clusterName),
+  ]);
+  return row === undefined ? 0 : numberOf(row, 'newest') * 1e6;
 }
 
 /** Which of these transactions have a decision to commit. Works on any server with a copy of the metadata. */
@@ -74,36 +86,49 @@ export async function writtenShards(
  * the first one.
  */
 export class CommitLog {
-  /**
-   * Decisions to commit after the given one, in order. Decisions to abort are never deleted: there are few,
-   * and a suspended compute node may ask for them much later.
-   */
-  commitsAfter(
-    sql: Sql,
-    clusterName: string,
-    { after, limit }: { readonly after: bigint; readonly limit: number },
-  ): Promise<readonly CommitDecision[]> {
-    return sql.rows(
-      `SELECT id, comp_node_id, txn_id, TIMESTAMPDIFF(SECOND, prepare_ts, CURRENT_TIMESTAMP) AS age
-         FROM ${quoteIdentifier(commitLogTable(clusterName))}
-        WHERE id > ? AND next_txn_cmd = 'commit' ORDER BY id LIMIT ?`,
-      [String(after), String(limit)],
-      (row) => ({
-        id: BigInt(textOf(row, 'id')),
-        transaction: { compId: numberOf(row, 'comp_node_id'), number: BigInt(textOf(row, 'txn_id')) },
-        ageSeconds: numberOf(row, 'age'),
-      }),
+  /** The time of the first decision, and the present one, as in `Needless`. Undefined for an empty log. */
+  oldest(sql: Sql, clusterName: string): Promise<{ readonly at: number; readonly now: number } | undefined> {
+    return firstRow(
+      sql,
+      `SELECT FLOOR(UNIX_TIMESTAMP(prepare_ts)) AS at, UNIX_TIMESTAMP() AS now
+         FROM ${quoteIdentifier(commitLogTable(clusterName))} ORDER BY id LIMIT 1`,
+      [],
+      (row) => ({ at: numberOf(row, 'at'), now: numberOf(row, 'now') }),
     );
   }
 
-  async forget(sql: Sql, clusterName: string, decisions: readonly CommitDecision[]): Promise<void> {
-    for (const { id, transaction } of decisions) {
+  /**
+   * Deletes the needless ones among the next `limit` decisions. It locks no gaps, so neither new decisions nor the commit gate wait.
+   * @returns `last`: where to continue; null at the end
+   */
+  async forget(
+    sql: Sql,
+    clusterName: string,
+    { compId, before, kept }: Needless,
+    { after, limit }: { readonly after: string; readonly limit: number },
+  ): Promise<{ readonly count: number; readonly last: string | null }> {
+    const log = quoteIdentifier(commitLogTable(clusterName));
+    const next = 'comp_node_id = CAST(? AS UNSIGNED) AND id > CAST(? AS UNSIGNED)';
+    const [last = null] = await sql.rows(
+      `SELECT MAX(id) AS id FROM (SELECT id, prepare_ts FROM ${log} FORCE INDEX (PRIMARY) WHERE ${next} ORDER BY id LIMIT ?) AS page
+        WHERE UNIX_TIMESTAMP(prepare_ts) < ?`,
+      [compId, after, String(limit), before.commit],
+      (row) => textOrNull(row, 'id'),
+    );
+    if (last === null) return { count: 0, last };
+    const { affectedRows } = await sql.execute(
+      `DELETE FROM ${log} USING ${log} FORCE INDEX (PRIMARY)
+        WHERE ${next} AND id <= CAST(? AS UNSIGNED) AND FIND_IN_SET(txn_id, ?) = 0
+          AND UNIX_TIMESTAMP(prepare_ts) < IF(next_txn_cmd = 'commit', CAST(? AS SIGNED), CAST(? AS SIGNED))`,
+      [compId, after, last, kept.join(), before.commit, before.abort],
+    );
+    if (affectedRows > 0)
       await sql.execute(
-        `DELETE FROM ${quoteIdentifier(commitLogTable(clusterName))}
-          WHERE id = ? AND comp_node_id = ? AND txn_id = ?`,
-        [String(id), transaction.compId, transaction.number],
+        `INSERT INTO kluster_sequences (name, newest) VALUES (?, ?) AS given
+           ON DUPLICATE KEY UPDATE newest = GREATEST(kluster_sequences.newest, given.newest)`,
+        [forgottenName(clusterName), before.commit],
       );
-    }
+    return { count: affectedRows, last };
   }
 
   /**

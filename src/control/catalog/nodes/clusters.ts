@@ -63,6 +63,8 @@ const removals = [
   'DELETE FROM kluster_all_lock_answers WHERE cluster_id = ?',
   'DELETE FROM kluster_all_shared_sequences WHERE cluster_id = ?',
   'DELETE FROM kluster_all_table_changes WHERE cluster_id = ?',
+  'DELETE FROM kluster_all_move_requests WHERE cluster_id = ?',
+  "DELETE FROM kluster_sequences WHERE name = (SELECT CONCAT('forgotten:', name) FROM db_clusters WHERE id = ?)",
   'DELETE FROM kluster_all_followed_moves WHERE cluster_id = ?',
   'DELETE FROM kluster_all_leases WHERE cluster_id = ?',
   'DELETE FROM kluster_all_turns WHERE cluster_id = ?',

@@ -1,191 +1,268 @@
-import type { Logger } from 'pino';
-import type { Catalog } from '../../catalog/catalog.ts';
-import { jobsUnderLock } from '../../catalog/jobs.ts';
-import type { ShardRecord } from '../../catalog/shard-records.ts';
-import type { AgentClients } from '../../../base/client/agent.ts';
+import { join } from 'node:path';
+import type { LogServer } from '../../../base/changes/log-stream.ts';
+import { withDeadline } from '../../../base/core/abort.ts';
+import type { AlarmType } from '../../../base/core/api/alarm-json.ts';
 import { errorText } from '../../../base/core/errors/kluster-error.ts';
 import { groupBy } from '../../../base/core/group-by.ts';
 import { GtidSet } from '../../../base/core/gtid-set.ts';
-import type { MachineId, ShardId, StorageNodeId } from '../../../base/core/ids.ts';
-import type { Machine, StorageNode } from '../../../base/core/model.ts';
+import { type ShardId, metadataShardId } from '../../../base/core/ids.ts';
+import { colonAddress } from '../../../base/core/model.ts';
+import { eachAtOnce } from '../../../base/core/worker-pool.ts';
+import { Remembered } from '../../catalog/database/changes.ts';
+import type { Problem } from '../../catalog/history/alarms.ts';
+import { isStaleEpoch } from '../../jobs/environment.ts';
 import {
-  binaryLogs,
-  executedBefore,
-  purgeBefore,
-} from '../../../base/engines/mysql/replication/binary-logs.ts';
-import { executedGtids } from '../../../base/engines/mysql/replication/gtid.ts';
-import type { SqlSession } from '../../../base/engines/sql.ts';
+  type LogSettings,
+  type PurgeOrder,
+  type Purged,
+  purgeLogs,
+  takeOverExpiry,
+  type ReaderOfLogs,
+} from '../act/purge-logs.ts';
+import {
+  type MysqlServer,
+  type ServerSource,
+  machineRoomOf,
+  metadataServers,
+  onServer,
+} from '../observe/mysql-servers.ts';
 
-export interface BinaryLogRoomOptions {
-  readonly catalog: Catalog;
-  readonly agents: AgentClients;
-  readonly logger: Logger;
+/** Gives those who read the logs of a shard, beside its nodes. */
+export type ReadersOfShard = (shard: Pick<MysqlServer, 'clusterId' | 'shardId'>) => readonly ReaderOfLogs[];
+
+export interface BinaryLogRoomOptions extends ServerSource {
+  readonly readers: (signal: AbortSignal) => Promise<ReadersOfShard>;
   /** Part of a disk that should be free of binary logs. */
   readonly free?: number;
+  /** In MiB, for a disk of this size. With less free space, readers lose their logs. */
+  readonly leastMb?: (totalMb: number) => number;
   /** In ms; for this time the other nodes keep the logs that an unreachable node needs. */
   readonly awayMs?: number;
 }
 
 const mebibyte = 1024 * 1024;
 const usualFree = 0.2;
+const usualLeastMb = (totalMb: number): number => Math.min(10_240, totalMb / 20);
 /** In ms; after this time the node must be rebuilt from a copy. */
 const usualAwayMs = 24 * 3_600_000;
-const sessionMs = 5_000;
-/**
- * In ms; how often nodes with enough disk space are asked for their transactions. The answer is used if a
- * node becomes unreachable later.
- */
-const calmIntervalMs = 600_000;
-const limits = { connectTimeoutMs: sessionMs, statementTimeoutMs: sessionMs };
+/** In ms; for shards with enough disk space, unless their logs expire sooner. */
+const calmIntervalMs = 1_800_000;
+/** So many of these shards are looked at in one round, so that a full disk does not wait. */
+const calmPerRound = 100;
+/** In ms; a reader that holds a log for less is not worth an alarm. */
+const patienceMs = 900_000;
+const alarmMs = 5000;
+const machinesAtOnce = 8;
+const shardsAtOnce = 4;
 
-interface Progress {
-  readonly executed: GtidSet;
-  /** Time of the answer on the monotonic clock. */
-  readonly at: number;
+interface Disk {
+  readonly path: string;
+  readonly totalMb: number;
+  availableMb: number;
 }
 
+interface Watched {
+  dueAt: number;
+  /** The last answer of each node by its address, with its time on the monotonic clock. */
+  answers: ReadonlyMap<string, { readonly settings: LogSettings | null; readonly at: number }>;
+  problem: Problem | null;
+}
+
+interface Round {
+  readonly signal: AbortSignal;
+  readonly disksOf: (server: MysqlServer) => readonly Disk[];
+  readonly readersOf: ReadersOfShard;
+  /** Deletions of needed logs, in case that all others leave too little room. */
+  readonly lastResorts: { readonly bytes: number; readonly run: () => Promise<void> }[];
+}
+
+const machineKey = ({ hostaddr, agentPort }: MysqlServer): string => `${hostaddr} ${String(agentPort)}`;
+
 /**
- * Deletes the oldest binary logs before the end of their seven days if a disk lacks free space. It deletes
- * only logs whose transactions all other nodes of the shard have executed. For an unreachable node its last
- * answer counts.
+ * Deletes the binary logs of storage nodes and metadata servers when they expire, and earlier if a disk lacks free space. Both
+ * end at the slowest reader. Readers lose logs only if the disk would be full otherwise, and never without an alarm.
  */
 export class BinaryLogRoom {
   readonly #options: BinaryLogRoomOptions;
-  readonly #began = performance.now();
-  readonly #progress = new Map<StorageNodeId, Progress>();
-  /** Time of the last question to the nodes of each shard, on the monotonic clock. */
-  readonly #asked = new Map<ShardId, number>();
+  readonly #shards = new Map<ShardId, Watched>();
+  readonly #nodes: Remembered<null, readonly MysqlServer[]>;
 
   constructor(options: BinaryLogRoomOptions) {
+    const { catalog } = options;
     this.#options = options;
+    this.#nodes = new Remembered(catalog.database.changes, (_, signal) =>
+      catalog.readStorageNodes({}, signal),
+    );
   }
 
-  /** Asks the agents about free disk space, then the nodes of each shard with a nearly full disk. */
+  /** Readers that hold logs back. */
+  get problems(): readonly Problem[] {
+    return [...this.#shards.values()].flatMap(({ problem }) => problem ?? []);
+  }
+
+  /** Asks the machines about free disk space, then the nodes of the shards that lack it or are due. */
   async check(signal: AbortSignal): Promise<void> {
-    const { catalog, logger } = this.#options;
-    const { machines, nodes } = await catalog.database.read(
-      async (sql) => ({
-        machines: await catalog.machines.list(sql, { machineType: 'storage' }),
-        nodes: groupBy(await catalog.storageNodes.list(sql), ({ shardId }) => shardId),
-      }),
-      signal,
+    const servers = [
+      ...(await metadataServers(this.#options, signal)),
+      ...(await this.#nodes.get(null, signal)),
+    ];
+    const disks = new Map<string, readonly Disk[]>();
+    await eachAtOnce(
+      new Map(servers.map((one) => [machineKey(one), one])),
+      machinesAtOnce,
+      async ([key, one]) => {
+        disks.set(key, (await machineRoomOf(this.#options, one, signal))?.paths ?? []);
+      },
     );
-    const lacking = new Map(
-      await Promise.all(
-        machines.map(async (machine) => [machine.id, await this.#lackingBytes(machine, signal)] as const),
-      ),
-    );
-    for (const id of this.#asked.keys()) if (!nodes.has(id)) this.#asked.delete(id);
-    for (const [id, members] of nodes) {
-      const isShort = members.some(({ machineId }) => (lacking.get(machineId) ?? 0) > 0);
-      const askedAt = this.#asked.get(id) ?? Number.NEGATIVE_INFINITY;
-      if (!isShort && performance.now() - askedAt < calmIntervalMs) continue;
-      this.#asked.set(id, performance.now());
-      await this.#shard(id, lacking, signal).catch((error: unknown) => {
-        signal.throwIfAborted();
-        // The shard may be being created or deleted.
-        logger.info({ shard: id, reason: errorText(error) }, 'the binary logs of a shard are kept for now');
-      });
-    }
+    const disksOf = (server: MysqlServer): readonly Disk[] => disks.get(machineKey(server)) ?? [];
+    const shards = groupBy(servers, ({ shardId }) => shardId);
+    for (const id of this.#shards.keys()) if (!shards.has(id)) this.#shards.delete(id);
+    const dueAt = (id: ShardId): number => this.#shards.get(id)?.dueAt ?? 0;
+    const chosen = new Map([
+      ...[...shards].filter(([, nodes]) => nodes.flatMap(disksOf).some((disk) => this.#lacking(disk) > 0)),
+      ...[...shards]
+        .filter(([id]) => dueAt(id) <= performance.now())
+        .toSorted(([one], [other]) => dueAt(one) - dueAt(other))
+        .slice(0, calmPerRound),
+    ]);
+    if (chosen.size === 0) return;
+    const round: Round = { signal, disksOf, readersOf: await this.#options.readers(signal), lastResorts: [] };
+    await eachAtOnce(chosen, shardsAtOnce, ([id, nodes]) => this.#shard(id, nodes, round));
+    for (const { run } of round.lastResorts.toSorted((one, other) => other.bytes - one.bytes)) await run();
   }
 
-  async #shard(id: ShardId, lackingOn: ReadonlyMap<MachineId, number>, signal: AbortSignal): Promise<void> {
-    const { catalog, logger } = this.#options;
-    const context = await catalog.shardRecords.get(id, signal);
-    // A job may be creating a node that needs the other nodes' logs and is not in the catalog yet.
-    const lock = `cluster:${String(context.cluster.id)}`;
-    if ((await catalog.database.read((sql) => jobsUnderLock(sql, lock), signal)).length > 0) return;
-    await Promise.all(context.nodes.map((node) => this.#ask(context, node, signal)));
-    for (const node of context.nodes) {
-      const others = this.#needed(context.nodes.filter((other) => other !== node));
-      if (others === null || !this.#answersNow(node)) continue;
-      const lacking = lackingOn.get(node.machineId) ?? 0;
-      if (lacking <= 0) continue;
-      const log = await context.access.mysql(
-        node,
-        signal,
-        (session) => purge(session, others, lacking),
-        limits,
+  #lacking({ totalMb, availableMb }: Disk): number {
+    return ((this.#options.free ?? usualFree) * totalMb - availableMb) * mebibyte;
+  }
+
+  async #shard(id: ShardId, nodes: readonly MysqlServer[], round: Round): Promise<void> {
+    const began = performance.now();
+    const watched: Watched = this.#shards.get(id) ?? { dueAt: 0, answers: new Map(), problem: null };
+    this.#shards.set(id, watched);
+    const asking = nodes.map(async (node) => {
+      const settings = await this.#attempt(node, round, ({ session }) => takeOverExpiry(session));
+      const last = settings === null ? watched.answers.get(colonAddress(node)) : undefined;
+      return { node, settings, answer: last ?? { settings, at: began } };
+    });
+    const asked = await Promise.all(asking);
+    watched.answers = new Map(asked.map(({ node, answer }) => [colonAddress(node), answer]));
+    const { awayMs = usualAwayMs } = this.#options;
+    const members = asked.map(({ node, settings, answer }): Member => ({
+      name: `the node ${colonAddress(node)}`,
+      has: answer.settings?.executed ?? GtidSet.empty,
+      state: settings !== null ? 'present' : began - answer.at < awayMs ? 'away' : 'gone',
+    }));
+    const problems: Problem[] = [];
+    for (const { node, settings } of asked)
+      if (settings !== null) problems.push(...(await this.#node(node, settings, members, round)));
+    watched.problem = problems[0] ?? null;
+    const expiries = asked.map(({ settings }) => (settings?.expiryMs ?? Infinity) / 4);
+    watched.dueAt = watched.problem === null ? began + Math.min(calmIntervalMs, ...expiries) : began;
+  }
+
+  async #node(
+    node: MysqlServer,
+    settings: LogSettings,
+    members: readonly Member[],
+    round: Round,
+  ): Promise<readonly Problem[]> {
+    const { logger, leastMb = usualLeastMb } = this.#options;
+    const [disk = { path: '', totalMb: 0, availableMb: 0 }] = round
+      .disksOf(node)
+      .filter(({ path }) => settings.base.startsWith(join(path, '/')))
+      .toSorted((one, other) => other.path.length - one.path.length);
+    const those = (wanted: Member['state']): readonly ReaderOfLogs[] =>
+      members.filter(({ state }) => state === wanted);
+    const others = [...those('away'), ...round.readersOf(node)];
+    const purge = async (
+      order: Pick<PurgeOrder, 'bytes' | 'expiryMs' | 'readers' | 'givenUp'>,
+    ): Promise<Purged['held']> => {
+      const warn = (names: readonly string[]): Promise<void> => this.#warn(node, names, round.signal);
+      const purged = await this.#attempt(node, round, (server) =>
+        purgeLogs(server, { ...settings, ...order, warn }),
       );
-      if (log !== null)
+      if (purged === null) return null;
+      disk.availableMb += purged.freedBytes / mebibyte;
+      if (purged.freedBytes > 0 && order.bytes > 0)
         logger.info(
-          { shard: id, node: node.id, before: log },
+          { node: colonAddress(node), bytes: purged.freedBytes },
           'old binary logs are removed, because the disk is nearly full',
         );
-    }
+      return purged.held;
+    };
+    const held = await purge({
+      bytes: this.#lacking(disk),
+      expiryMs: settings.expiryMs,
+      readers: [...those('present'), ...others],
+      givenUp: those('gone'),
+    });
+    if (held === null) return [];
+    const run = async (): Promise<void> => {
+      const bytes = (leastMb(disk.totalMb) - disk.availableMb) * mebibyte;
+      // Never what a running node lacks: commits wait for it, and errant transactions exist only in these logs.
+      if (bytes > 0)
+        await purge({
+          bytes,
+          expiryMs: Infinity,
+          readers: those('present'),
+          givenUp: [...those('gone'), ...others],
+        });
+    };
+    round.lastResorts.push({ bytes: held.bytes, run });
+    if (held.ageMs < patienceMs) return [];
+    return [
+      problemOf(
+        node,
+        'binary_logs_held',
+        `its old binary logs cannot be deleted, because they are needed by ${held.by.join(' and ')}`,
+      ),
+    ];
   }
 
-  async #ask(context: ShardRecord, node: StorageNode, signal: AbortSignal): Promise<void> {
-    try {
-      const executed = GtidSet.parse(await context.access.mysql(node, signal, executedGtids, limits));
-      this.#progress.set(node.id, { executed, at: performance.now() });
-    } catch (error) {
-      signal.throwIfAborted();
-      this.#options.logger.debug(
-        { node: node.id, reason: errorText(error) },
-        'the progress of a node is unknown',
+  async #warn(node: MysqlServer, names: readonly string[], signal: AbortSignal): Promise<void> {
+    const { catalog, logger } = this.#options;
+    const message = `binary logs were deleted that may be needed by ${names.join(' and ')}`;
+    await withDeadline(alarmMs, signal, (bounded) =>
+      catalog.database.write(
+        (sql) => catalog.alarms.raise(sql, problemOf(node, 'binary_logs_lost', message)),
+        bounded,
+      ),
+    );
+    logger.warn({ node: colonAddress(node) }, message);
+  }
+
+  /** Null after an error: the node may be down, or its shard is being created or deleted. */
+  #attempt<T>(
+    node: MysqlServer,
+    { signal }: Round,
+    work: (server: LogServer) => Promise<T>,
+  ): Promise<T | null> {
+    return onServer(this.#options, node, signal, work).catch((error: unknown) => {
+      if (signal.aborted || isStaleEpoch(error)) throw error;
+      this.#options.logger.info(
+        { node: colonAddress(node), reason: errorText(error) },
+        'the binary logs of a node are kept for now',
       );
-    }
-  }
-
-  #answersNow({ id }: StorageNode): boolean {
-    return performance.now() - (this.#progress.get(id)?.at ?? -Infinity) < 2 * sessionMs;
-  }
-
-  /** The executed transactions of each node; null if they are unknown for an unreachable node. */
-  #needed(nodes: readonly StorageNode[]): readonly GtidSet[] | null {
-    const { awayMs = usualAwayMs } = this.#options;
-    const isRecent = (at: number): boolean => performance.now() - at < awayMs;
-    const sets: GtidSet[] = [];
-    for (const { id } of nodes) {
-      const progress = this.#progress.get(id);
-      if (progress === undefined && isRecent(this.#began)) return null;
-      if (progress !== undefined && isRecent(progress.at)) sets.push(progress.executed);
-    }
-    return sets;
-  }
-
-  /** Bytes to free on the fullest disk of a machine with binary logs; 0 if its agent gives no answer. */
-  async #lackingBytes(machine: Machine, signal: AbortSignal): Promise<number> {
-    const { agents, logger, free = usualFree } = this.#options;
-    const stats = await agents
-      .of(machine)
-      .stats({ signal })
-      .catch((error: unknown) => {
-        signal.throwIfAborted();
-        logger.debug(
-          { machine: machine.hostaddr, reason: errorText(error) },
-          'the free space of a machine is unknown',
-        );
-        return null;
-      });
-    const lacking = (stats?.paths ?? [])
-      .filter(({ path }) => machine.logdir.includes(path))
-      .map(({ totalMb, availableMb }) => (free * totalMb - availableMb) * mebibyte);
-    return Math.max(0, ...lacking);
+      return null;
+    });
   }
 }
 
-/**
- * Deletes the oldest logs until enough space is free.
- * @returns the oldest remaining log; null if none may be deleted
- */
-async function purge(
-  session: SqlSession,
-  others: readonly GtidSet[],
-  lackingBytes: number,
-): Promise<string | null> {
-  let oldest: string | null = null;
-  let freed = 0;
-  const logs = await binaryLogs(session);
-  for (const [index, { name }] of logs.entries()) {
-    if (index === 0) continue;
-    const before = await executedBefore(session, name);
-    if (before === null || !others.every((executed) => executed.contains(before))) break;
-    oldest = name;
-    freed += logs[index - 1]?.bytes ?? 0;
-    if (freed >= lackingBytes) break;
-  }
-  if (oldest !== null) await purgeBefore(session, oldest);
-  return oldest;
+interface Member extends ReaderOfLogs {
+  readonly state: 'present' | 'away' | 'gone';
+}
+
+function problemOf(
+  { hostaddr, port, clusterId, shardId }: MysqlServer,
+  type: AlarmType,
+  message: string,
+): Problem {
+  return {
+    key: `logs:${String(shardId)}`,
+    type,
+    level: type === 'binary_logs_held' ? 'WARNING' : 'ERROR',
+    ...(shardId === metadataShardId ? { clusterId: null, shardId: null } : { clusterId, shardId }),
+    computeNodeId: null,
+    info: { ip: hostaddr, port: String(port), message },
+  };
 }

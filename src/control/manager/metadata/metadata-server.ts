@@ -133,6 +133,7 @@ export async function openMetadataServer(options: MetadataServerOptions): Promis
         server: async () => ({
           view: instances.find(metadataInstance).view(),
           engines: await agent.engines(),
+          machine: await agent.machine(),
         }),
         changeVersion: (version) => changeVersion(instances.find(metadataInstance), version),
         renewCertificate: (signal) => certificate.renew(signal),

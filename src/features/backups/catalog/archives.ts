@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { folderOf, metadataFolder } from '../../../base/core/backups/folders.ts';
-import type { ShardId } from '../../../base/core/ids.ts';
+import type { ShardId, ClusterId } from '../../../base/core/ids.ts';
 import type { BackupStorage } from '../../../control/catalog/backups/backup-storages.ts';
 import type { Catalog } from '../../../control/catalog/catalog.ts';
 import type { Sql } from '../../../control/catalog/database/sql.ts';
@@ -14,6 +14,7 @@ interface Installation {
 export interface Archive {
   /** Null for the metadata cluster. */
   readonly shard: ShardId | null;
+  readonly cluster: ClusterId | null;
   readonly folder: string;
   readonly storage: BackupStorage;
   /** Encryption key; null without encryption. */
@@ -47,7 +48,7 @@ export async function archivesOf(installation: Installation, sql: Sql): Promise<
     if (storage === undefined) continue;
     const key = newest.isEncrypted ? (await backupKeys.require(sql, newest.id)).key : null;
     const add = (shard: ShardId | null, folder: string): void => {
-      const archive = { shard, folder, storage, key };
+      const archive = { shard, cluster: shard === null ? null : newest.id, folder, storage, key };
       archives.set(archiveKey(archive), archive);
     };
     for (const shard of await shards.list(sql, newest.id))

@@ -122,6 +122,21 @@ export function withoutEmptyBranches(
   );
 }
 
+/**
+ * Adds the committed transactions whose decisions were deleted, as happens to the last ones of a quiet cluster. They lack no
+ * branch, because a decision stays until all shards have ended and archived its transaction.
+ * @param until in µs since 1970; a later commit without a decision shows that the logs of the metadata end early
+ */
+export function withForgotten(
+  { tails, decisions }: Pick<CutInput, 'tails' | 'decisions'>,
+  until: number,
+): CutInput['decisions'] {
+  const old = tails.flatMap(({ steps }) =>
+    steps.filter(({ step, committedAt }) => step === 'commit' && committedAt <= until),
+  );
+  return new Map([...old.map(({ name }): [string, readonly number[]] => [name, []]), ...decisions]);
+}
+
 type KeptSteps = readonly (readonly [ShardTail, readonly LoggedStep[]])[];
 
 function namesOf(kept: KeptSteps, wanted: LoggedStep['step']): ReadonlySet<string> {

@@ -1,11 +1,17 @@
 import { Check } from 'typebox/value';
+import type { FindLogReaders } from '../../../control/manager/feature.ts';
 import { archiveKey, archivesOf, type Archive } from '../catalog/archives.ts';
 import type { OperationHost } from '../../../base/client/agent-operation.ts';
 import type { OperationView } from '../../../base/core/agent-protocol.ts';
 import { ArchiveFacts } from '../core/operations.ts';
 import { errorText } from '../../../base/core/errors/kluster-error.ts';
 import { GtidSet } from '../../../base/core/gtid-set.ts';
-import type { InstanceId, ShardId, StorageNodeId } from '../../../base/core/ids.ts';
+import {
+  type InstanceId,
+  type ShardId,
+  type StorageNodeId,
+  metadataShardId,
+} from '../../../base/core/ids.ts';
 import type { StorageNode } from '../../../base/core/model.ts';
 import type { ArchiveState, ArchiveStates } from '../../../control/queries/archive-states.ts';
 import type { NextCheck } from '../../../control/ha/watch/check-queue.ts';
@@ -85,7 +91,7 @@ export class ArchiveWatch {
       if (watched !== undefined) this.#ending.set(key, watched.archive);
       this.#watched.delete(key);
     }
-    this.#states.keep(keys);
+    this.#states.keep(new Map(archives.map((archive) => [archiveKey(archive), archive])));
     for (const [key, archive] of this.#ending) if (!keys.has(key)) await this.#end(key, archive, signal);
     if ([...this.#ending.keys()].some((key) => !keys.has(key))) this.#loop.refreshAgain();
   }
@@ -175,3 +181,9 @@ async function archiveAt(
   const request = { instanceId: at.instanceId, place };
   return at.host.beginOperation(archiveKey(archive), { kind: 'archive-logs', request }, { signal });
 }
+
+export const archiveReaders: FindLogReaders = ({ archives }) =>
+  Promise.resolve(({ shardId }) => {
+    const has = archives.storedUntil(({ shard }) => (shard ?? metadataShardId) === shardId);
+    return has === null ? [] : [{ name: 'the archive for restores', has }];
+  });

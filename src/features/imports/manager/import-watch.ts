@@ -2,6 +2,7 @@ import { errorText, KlusterError } from '../../../base/core/errors/kluster-error
 import { spread, WatchLoop, type WatchContext } from '../../../control/ha/watch/watch-loop.ts';
 import type { Services } from '../../../control/jobs/services.ts';
 import type { ImportRecord } from '../../../control/catalog/imports/imports.ts';
+import type { FindLogReaders } from '../../../control/manager/feature.ts';
 import { advance, isUnsettled } from '../missions/keep/advance.ts';
 import { keepPartitions } from '../missions/keep/partitions.ts';
 import { followsDefinitions, foreseeObstacles, keepPlan } from '../missions/keep/plan.ts';
@@ -111,3 +112,21 @@ export function watchImports(
     return [`watch of ${duty.subject}`, loop];
   });
 }
+
+/** After the cut-over, the old database gets the changes of the cluster. */
+export const importReaders: FindLogReaders = async ({ services: { catalog } }, signal) => {
+  const all = await catalog.database.peek((sql) => catalog.imports.watched(sql), signal);
+  return ({ clusterId }) =>
+    all
+      .filter(
+        ({ cluster, phase }) =>
+          cluster === clusterId && ['cutting_over', 'cut_over', 'returning'].includes(phase),
+      )
+      .map(({ id, workSeen, cutOverAt, startedAt }) => ({
+        name: `the way back of import ${String(id)}`,
+        has:
+          workSeen === null || workSeen.lagMs === null
+            ? (cutOverAt ?? startedAt).getTime()
+            : workSeen.at - workSeen.lagMs,
+      }));
+};

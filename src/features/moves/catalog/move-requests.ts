@@ -60,8 +60,4 @@ export async function endMoveRequest(
     failure ?? '',
     token,
   ]);
-  // Compute nodes read the result within a second.
-  await sql.execute(
-    "DELETE FROM kluster_all_move_requests WHERE state IN ('done', 'failed') AND asked_at < CURRENT_TIMESTAMP(3) - INTERVAL 30 DAY",
-  );
 }

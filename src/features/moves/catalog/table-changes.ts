@@ -76,7 +76,6 @@ export const changesWithoutJob = (sql: Sql): Promise<readonly TableChange[]> =>
 
 export async function assignJob(sql: Sql, token: string, job: JobId): Promise<void> {
   await sql.execute(`UPDATE kluster_all_table_changes SET job_id = ? WHERE ${hasToken}`, [job, token]);
-  await sql.execute('DELETE FROM kluster_all_table_changes WHERE seen_at < NOW(3) - INTERVAL 30 DAY');
 }
 
 /** For a statement that is running, but too busy to tell. */

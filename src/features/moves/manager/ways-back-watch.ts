@@ -2,8 +2,9 @@ import { errorText } from '../../../base/core/errors/kluster-error.ts';
 import type { JobId } from '../../../base/core/ids.ts';
 import { spread, WatchLoop, type WatchContext } from '../../../control/ha/watch/watch-loop.ts';
 import type { Services } from '../../../control/jobs/services.ts';
+import type { FindLogReaders } from '../../../control/manager/feature.ts';
 import { openWays } from '../../../control/queries/tables/taken-tables.ts';
-import { keepWayBack } from '../missions/expand-cluster/way-back.ts';
+import { keepWayBack, readerOfWay } from '../missions/expand-cluster/way-back.ts';
 
 const intervalMs = 10_000;
 const refreshMs = 10_000;
@@ -39,3 +40,9 @@ export function watchWaysBack(context: WatchContext, services: Services): WatchL
   });
   return loop;
 }
+
+export const wayBackReaders: FindLogReaders = async ({ services }, signal) => {
+  const ways = (await openWays(services, signal)).filter(({ status }) => status !== 'failed');
+  const readers = await Promise.all(ways.map((way) => readerOfWay({ services, signal }, way)));
+  return ({ shardId }) => readers.filter(({ shard }) => shard === shardId);
+};

@@ -1,10 +1,11 @@
 import { errorText } from '../../../base/core/errors/kluster-error.ts';
-import type { ClusterId } from '../../../base/core/ids.ts';
+import { type ClusterId, metadataClusterId } from '../../../base/core/ids.ts';
 import { spread, WatchLoop, type WatchContext } from '../../../control/ha/watch/watch-loop.ts';
 import { isStaleEpoch } from '../../../control/jobs/environment.ts';
 import type { Services } from '../../../control/jobs/services.ts';
 import type { Resources } from '../../../base/system/resources.ts';
 import type { Side } from '../../../base/core/pairs/side.ts';
+import type { FindLogReaders } from '../../../control/manager/feature.ts';
 import { repeatOnChanges } from '../../../control/manager/repeat-in-term.ts';
 import { keepPoolers } from '../missions/closure/poolers.ts';
 import { keepShards } from '../missions/copy/keep-shards.ts';
@@ -93,3 +94,17 @@ export function startFollowerRemovals(services: Services, resources: Resources):
   const work = (signal: AbortSignal): Promise<boolean> => removeRetiredFollowers({ services, signal });
   repeatOnChanges(services, { name: 'removal of former followers', intervalMs: 3000, work }, resources);
 }
+
+/** A standby also reads the metadata's logs. What it has received but not applied is lost with the machine of its follower. */
+export const standbyReaders: FindLogReaders = async ({ services }, signal) => {
+  const all = await peekSides({ services, signal }, (sides, sql) => sides.list(sql));
+  // A former primary saves from its logs what has never arrived.
+  const read = all.filter(({ role, state }) => role === 'primary' || state === 'returning');
+  return ({ clusterId }) =>
+    read
+      .filter(({ cluster }) => clusterId === cluster || clusterId === metadataClusterId)
+      .map(({ cluster, shards, following, createdAt }) => {
+        const applied = shards.every(({ state }) => state === 'following') ? following?.appliedUntil : null;
+        return { name: `the standby of cluster ${String(cluster)}`, has: applied ?? createdAt.getTime() };
+      });
+};

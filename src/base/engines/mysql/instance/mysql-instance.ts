@@ -32,7 +32,7 @@ import { SourceContact } from '../replication/source-contact.ts';
 import { mysqlFigureSources } from '../metrics/figures.ts';
 import { readMysqlMetrics } from '../metrics/read-metrics.ts';
 import { logIn } from '../session/log-in.ts';
-import { makePlaces, mysqlLayout, type MysqlLayout } from '../layout.ts';
+import { makePlaces, mysqlLayout, type MysqlLayout, queryLogs } from '../layout.ts';
 import { takeNativeAio } from '../native-aio.ts';
 import { awaitsNothing, closeBeforeEnd } from '../orderly-end.ts';
 import { certificateOptions, mysqlOptionFile } from '../options.ts';
@@ -82,6 +82,7 @@ export class MysqlInstance implements EngineInstance {
   readonly directories: readonly string[];
   readonly datadir: string;
   readonly logFile: string;
+  readonly otherLogs: readonly string[];
   readonly hostaddr: string;
   readonly ports: readonly number[];
   /** Group communication listens on all addresses, regardless of group_replication_local_address. */
@@ -107,6 +108,7 @@ export class MysqlInstance implements EngineInstance {
     this.directories = this.#layout.directories;
     this.datadir = this.#layout.directories[0];
     this.logFile = this.#layout.errorLog;
+    this.otherLogs = Object.values(queryLogs(this.#layout));
     this.hostaddr = spec.hostaddr;
     this.wildcardPorts = spec.groupName === undefined ? [] : [spec.groupReplicationPort];
     this.ports = [spec.port, ...this.wildcardPorts];

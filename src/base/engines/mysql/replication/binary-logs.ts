@@ -24,7 +24,10 @@ export async function executedBefore(session: SqlSession, log: string): Promise<
   return previous === undefined ? null : GtidSet.parse(textOf(previous, 'Info'));
 }
 
+/** In ms; to delete a large file can take seconds. */
+const purgeMs = 120_000;
+
 /** Deletes the binary logs before this one, except those that a replica is reading. */
 export async function purgeBefore(session: SqlSession, log: string): Promise<void> {
-  await session.query(`PURGE BINARY LOGS TO ${quoteOption(log)}`);
+  await session.query(`PURGE BINARY LOGS TO ${quoteOption(log)}`, { timeoutMs: purgeMs });
 }

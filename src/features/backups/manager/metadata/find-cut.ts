@@ -1,5 +1,5 @@
 import type { Static } from 'typebox';
-import { writtenShards } from '../../../../control/catalog/logs/commit-log.ts';
+import { writtenShards, forgottenUntil } from '../../../../control/catalog/logs/commit-log.ts';
 import type { PastServer } from '../../agent/operations/past-server.ts';
 import {
   consistentCut,
@@ -8,6 +8,7 @@ import {
   type CutInput,
   type LogAhead,
   type ShardTail,
+  withForgotten,
 } from '../../core/consistent-cut.ts';
 import type { BackupPlace } from '../../core/operations.ts';
 import { restoreTimeText } from '../../../../base/core/backups/restore-time.ts';
@@ -98,7 +99,12 @@ export async function findCut(
   const ahead: LogAhead[] = [];
   for (const shard of written.size === 0 || isCompressed ? [] : planned.shards)
     ahead.push(...(await readAhead(shard, planned, signal)));
-  const decisions = withoutEmptyBranches({ tails, decisions: written }, ahead);
+  const known = withoutEmptyBranches({ tails, decisions: written }, ahead);
+  // A commit follows its decision within the tail, and has another clock.
+  const decisions = withForgotten(
+    { tails, decisions: known },
+    (await forgottenUntil(session, wish.cluster)) + 2 * tailUs,
+  );
   const { ends, commits, aborts } = consistentCut({ tails, decisions, decided });
   if (isCompressed) await requireCertain(session, wish, { tails, decisions, decided }, ends.size > 0);
   const cut = {

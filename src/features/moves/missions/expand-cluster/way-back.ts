@@ -1,6 +1,7 @@
 import Value from 'typebox/value';
 import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
-import { clusterId } from '../../../../base/core/ids.ts';
+import { GtidSet } from '../../../../base/core/gtid-set.ts';
+import { clusterId, type ShardId } from '../../../../base/core/ids.ts';
 import { until } from '../../../../base/core/timing.ts';
 import { hasLastingKind } from '../../../../base/engines/faults.ts';
 import { executedGtids } from '../../../../base/engines/mysql/replication/gtid.ts';
@@ -10,6 +11,7 @@ import {
   type ExpandPrepared,
 } from '../../../../control/catalog/moves/move-plan.ts';
 import type { WayBack } from '../../../../control/catalog/moves/ways-back.ts';
+import type { ReaderOfLogs } from '../../../../control/ha/act/purge-logs.ts';
 import { openWays } from '../../../../control/queries/tables/taken-tables.ts';
 import { readPosition, storePosition } from '../../engines/mysql/row-applier.ts';
 import { dropTables, exists, unlinkTables } from '../../../../base/engines/mysql/table-copies.ts';
@@ -97,6 +99,25 @@ export async function keepWayBack(follower: Follower, way: WayBack): Promise<voi
       'moved tables cannot be returned with move_back any more',
     );
     await database.write((sql) => waysBack.setStatus(sql, way.job, 'failed', memo), signal);
+  }
+}
+
+/** How far the way back has read the logs of the new shard. While the old shard does not answer, it needs all of them. */
+export async function readerOfWay(
+  follower: Follower,
+  way: WayBack,
+): Promise<ReaderOfLogs & { readonly shard: ShardId }> {
+  const move = moveOfWay(way);
+  const reader = { name: `the way back of job ${String(way.job)}`, shard: move.target };
+  try {
+    const { to, position } = await followingBackOf(follower, move);
+    return {
+      ...reader,
+      has: await to.access.mysql(to.primary, follower.signal, (session) => readPosition(session, position)),
+    };
+  } catch (error) {
+    if (!(error instanceof KlusterError)) throw error;
+    return { ...reader, has: GtidSet.empty };
   }
 }
 
