@@ -8,7 +8,7 @@ import { metadataDatabaseName } from '../src/control/catalog/database/database.t
 import { ManagerClient } from '../src/base/client/manager.ts';
 import { withMysql } from '../src/base/engines/mysql/session/connection.ts';
 import { identityOf, type ProcessIdentity } from '../src/base/system/process-identity.ts';
-import { numberOf, textOf, type SqlSession } from '../src/base/engines/sql.ts';
+import { numberOf, textOf, type SqlSession, type SqlAddress } from '../src/base/engines/sql.ts';
 import { ensureHome, homeAt, type Home } from '../src/control/manager/home.ts';
 import { managerUrl, writeHomeConfig, type HomeConfig } from '../src/control/manager/home-config.ts';
 import { readLiveProcess } from '../src/control/manager/process-file.ts';
@@ -16,6 +16,8 @@ import { catalogKey, installationSecret, readMetadataCredentials } from '../src/
 import { usageOf, type Usage } from './idle/process-usage.ts';
 import type { BenchOptions } from './options.ts';
 import { shown, type Result } from './page/result.ts';
+import { withComputeLoad } from './scale/compute-load.ts';
+import { addHistory, addStorage, countBackups, makeBackupsDue } from './scale/daily-jobs.ts';
 import { fillCatalog } from './scale/fill-catalog.ts';
 import { Layout, type NodePlace } from './scale/layout.ts';
 import { diagnosedAfter, readManagerLog, unhealthyShards } from './scale/manager-log.ts';
@@ -28,14 +30,14 @@ import { withWorkspace } from './support/workspace.ts';
 
 /**
  * The cost of one manager that monitors many machines with healthy nodes, and how soon it detects a failed
- * one. Manager and metadata server are real; one process simulates the agents and MySQL servers.
+ * one. Manager and metadata server are real; one process simulates the agents and database servers.
  */
-const defaultAgents = 1000;
+const defaultAgents = 300;
 const quickAgents = 50;
-const windowSeconds = 30;
+const windowSeconds = 120;
 const quickWindowSeconds = 5;
-/** In seconds; wait after the first check of all shards. */
-const settleSeconds = 10;
+/** In seconds; until the manager has found the backups, and has begun their archives. */
+const settleSeconds = 100;
 const quickSettleSeconds = 3;
 const settleDeadlineMs = 180_000;
 const exits = 5;
@@ -43,8 +45,8 @@ const quickExits = 3;
 const betweenExitsMs = 1000;
 const diagnosisDeadlineMs = 10_000;
 const hostaddr = '127.0.24.61';
-/** The targets: one core, 500 MiB, no late checks. */
-const target = { cpuPercent: 100, rssMib: 500, overdue: 0, p95Ms: 1000 };
+/** The targets: one core, 600 MiB, no late checks. */
+const target = { cpuPercent: 100, rssMib: 600, overdue: 0, p95Ms: 1000 };
 const overdueSampleMs = 2000;
 
 interface Subjects {
@@ -80,23 +82,24 @@ export async function benchScale(options: BenchOptions): Promise<Result> {
   return withWorkspace([hostaddr], async (directory) => {
     const home = homeAt(join(directory, 'home'));
     const started = await startManager(home);
+
     const simulator = fork(join(import.meta.dirname, 'scale', 'simulator.js'), {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
     });
     try {
       const subjects = { home, ...started, simulator, layout };
       await listen(subjects);
-      await onMetadata(home, async (session) => fillCatalog(session, layout, await catalogKey(home)));
-      const firstRound = await settle(subjects, options.quick ? quickSettleSeconds : settleSeconds);
-      const steady = await measure(subjects, () =>
-        sleep((options.quick ? quickWindowSeconds : windowSeconds) * 1000),
-      );
-      const unhealthy = unhealthyShards(await readManagerLog(home.managerLog));
-      const times: ExitTimes[] = [];
-      const disturbed = await measure(subjects, async () => {
-        times.push(...(await exitSome(subjects, options.quick ? quickExits : exits)));
+      await onMetadata(home, async (session) => {
+        const key = await catalogKey(home);
+        await addStorage(session, key, home.backupDirectory);
+        await fillCatalog(session, layout, key);
       });
-      const findings = { firstRound, steady, disturbed, unhealthy, exits: times };
+      const firstRound = await settle(subjects);
+      await onMetadata(home, (session) => addHistory(session, started.url));
+      const findings = {
+        firstRound,
+        ...(await withComputeLoad(layout, await metadataAddress(home), () => observe(subjects, options))),
+      };
       report(layout, findings);
       const { warnings } = await readManagerLog(home.managerLog);
       for (const [text, count] of warnings) console.error(`manager warned ${String(count)} times: ${text}`);
@@ -105,6 +108,21 @@ export async function benchScale(options: BenchOptions): Promise<Result> {
       await end(simulator);
     }
   });
+}
+
+async function observe(subjects: Subjects, { quick }: BenchOptions): Promise<Omit<Findings, 'firstRound'>> {
+  const { home, layout } = subjects;
+  const seconds = quick ? quickWindowSeconds : windowSeconds;
+  await sleep((quick ? quickSettleSeconds : settleSeconds) * 1000);
+  await onMetadata(home, (session) => makeBackupsDue(session, layout.clusters, seconds));
+  const steady = await measure(subjects, () => sleep(seconds * 1000));
+  const backups = await onMetadata(home, countBackups);
+  const unhealthy = unhealthyShards(await readManagerLog(home.managerLog));
+  const times: ExitTimes[] = [];
+  const disturbed = await measure(subjects, async () => {
+    times.push(...(await exitSome(subjects, quick ? quickExits : exits)));
+  });
+  return { steady, backups, disturbed, unhealthy, exits: times };
 }
 
 async function startManager(home: Home): Promise<Pick<Subjects, 'url' | 'manager' | 'metadata'>> {
@@ -164,16 +182,19 @@ async function tell(simulator: ChildProcess, order: SimulatorOrder): Promise<Sim
 }
 
 async function onMetadata<T>(home: Home, work: (session: SqlSession) => Promise<T>): Promise<T> {
+  return withMysql(await metadataAddress(home), new AbortController().signal, work);
+}
+
+async function metadataAddress(home: Home): Promise<SqlAddress> {
   const credentials = await readMetadataCredentials(home);
   const [at] = credentials?.nodes ?? [];
   if (credentials === undefined || at === undefined) throw new Error('the metadata server is not known');
   const { user, password } = credentials;
-  const address = { ...at, user, password, database: metadataDatabaseName };
-  return withMysql(address, new AbortController().signal, work);
+  return { ...at, user, password, database: metadataDatabaseName };
 }
 
 /** @returns seconds until every agent is connected and every shard was checked, or until the deadline */
-async function settle({ simulator, layout, url }: Subjects, seconds: number): Promise<number> {
+async function settle({ simulator, layout, url }: Subjects): Promise<number> {
   const start = performance.now();
   const deadline = start + settleDeadlineMs;
   for (;;) {
@@ -186,9 +207,7 @@ async function settle({ simulator, layout, url }: Subjects, seconds: number): Pr
   await sleep(5000);
   while ((await readWatchFigures(url)).overdue > 0 && performance.now() < deadline)
     await sleep(overdueSampleMs);
-  const firstRound = rounded((performance.now() - start) / 1000, 1);
-  await sleep(seconds * 1000);
-  return firstRound;
+  return rounded((performance.now() - start) / 1000, 1);
 }
 
 async function read({ home, url, manager, metadata, simulator }: Subjects): Promise<Reading> {
@@ -292,6 +311,8 @@ interface Findings {
   /** Seconds until a new manager has checked everything. */
   readonly firstRound: number;
   readonly steady: Measured;
+  /** Scheduled backups that have ended in the steady period. */
+  readonly backups: number;
   readonly disturbed: Measured;
   /** Number of shards that were not healthy for the manager at the end of the steady period. */
   readonly unhealthy: number;
@@ -332,7 +353,7 @@ function report(layout: Layout, findings: Findings): void {
   console.log(
     `${String(agents)} agents, ${String(nodes)} nodes in ${String(shards)} shards; cpu: percent of one core.\n` +
       'Real: manager, metadata server, signatures, event streams, TLS, logins and statements of every check. Simulated in one\n' +
-      'process: agents, and MySQL servers with answers that never change. Not simulated: compute nodes, jobs, clients of the API.',
+      'process: agents, and database servers with answers that never change. Not simulated: applications, tests of backups.',
   );
   const flat = ({ routine, urgent, ...figures }: Measured) => ({
     ...figures,
@@ -349,6 +370,8 @@ function report(layout: Layout, findings: Findings): void {
   console.log(
     JSON.stringify({
       bench: 'scale',
+      clusters: layout.clusters,
+      backups: findings.backups,
       agents,
       nodes,
       shards,
@@ -362,7 +385,10 @@ function report(layout: Layout, findings: Findings): void {
   );
 }
 
-function resultOf({ agents, nodes }: Layout, { steady, unhealthy, exits: times }: Findings): Result {
+function resultOf(
+  { agents, nodes, clusters }: Layout,
+  { steady, backups, unhealthy, exits: times }: Findings,
+): Result {
   const { seen, highestMs } = summary(times.map(({ diagnosed }) => diagnosed));
   const [cpu, memory] = [shown(steady.managerCpuPercent), shown(steady.managerRssMib)];
   const keepsUp = steady.highestOverdue === 0 && unhealthy === 0 && seen === times.length;
@@ -371,6 +397,9 @@ function resultOf({ agents, nodes }: Layout, { steady, unhealthy, exits: times }
       ['what', 'measured'],
       ['manager, % of a core', cpu],
       ['manager, MiB', memory],
+      ['metadata server, % of a core', shown(steady.metadataCpuPercent)],
+      ['its statements a second', shown(steady.catalogQueriesPerSecond)],
+      ['backups that have ended', shown(backups)],
       ['overdue checks at one moment', shown(steady.highestOverdue)],
       ['shards wrongly not healthy', shown(unhealthy)],
       [
@@ -378,7 +407,7 @@ function resultOf({ agents, nodes }: Layout, { steady, unhealthy, exits: times }
         seen === times.length ? shown(highestMs) : `over ${shown(diagnosisDeadlineMs)}`,
       ],
     ],
-    method: `${shown(agents)} machines with ${shown(nodes)} nodes, for ${shown(Math.round(steady.seconds))} s.`,
-    headline: `${shown(nodes)} simulated nodes take ${cpu} % of a core and ${memory} MiB; checks are ${keepsUp ? 'in time' : 'late'}`,
+    method: `${shown(clusters)} clusters with ${shown(nodes)} storage nodes on ${shown(agents)} machines, for ${shown(Math.round(steady.seconds))} s.`,
+    headline: `${shown(clusters)} simulated clusters take ${cpu} % of a core and ${memory} MiB; checks are ${keepsUp ? 'in time' : 'late'}`,
   };
 }

@@ -1,22 +1,41 @@
+import { createAccount } from '../../src/base/engines/mysql/accounts/accounts.ts';
+import { quoteAccount } from '../../src/base/engines/mysql/session/quote.ts';
+import { metadataDatabaseName } from '../../src/control/catalog/database/database.ts';
 import { clusterScope } from '../../src/control/catalog/trust/credentials.ts';
 import { clusterId } from '../../src/base/core/ids.ts';
 import { seal } from '../../src/base/core/trust/seal.ts';
 import type { SqlSession } from '../../src/base/engines/sql.ts';
-import { agentPort, firstSqlPort, lastSqlPort, type Layout } from './layout.ts';
+import { agentPort, firstSqlPort, lastSqlPort, type Layout, passwordOf } from './layout.ts';
 
 /** Earlier machines have lower ids, e.g. the placeholder row. */
 const firstMachine = 1000;
-const accounts = ['management', 'replication', 'compute', 'monitor'] as const;
+const accounts = [
+  'management',
+  'replication',
+  'compute',
+  'monitor',
+  'compute_superuser',
+  'application',
+  'metadata',
+] as const;
 
 /**
  * Inserts all machines, clusters, shards and nodes in one transaction, as jobs would do: active nodes of rbr
  * shards, whose first node is the recorded primary. Each statement gets its rows as one JSON parameter.
  */
 export async function fillCatalog(session: SqlSession, layout: Layout, catalogKey: string): Promise<void> {
+  for (const id of numbers(layout.clusters).map((index) => String(index + 1))) {
+    const account = quoteAccount(`kluster_compute_${id}`, '%');
+    await session.query(`CREATE TABLE commit_log_cluster_${id} LIKE commit_log_template_table`);
+    await session.query(`CREATE TABLE ddl_ops_log_cluster_${id} LIKE ddl_ops_log_template_table`);
+    await session.query(createAccount(account, passwordOf('metadata')));
+    await session.query(`GRANT SELECT, INSERT, UPDATE ON ${metadataDatabaseName}.* TO ${account}`);
+  }
   await session.query('START TRANSACTION');
-  for (const [statement, rows] of statements(layout, catalogKey)) {
+  for (const [statement, rows] of [...statements(layout, catalogKey), ...computeStatements(layout)]) {
     await session.execute(statement, [JSON.stringify(rows)], { timeoutMs: 120_000 });
   }
+  for (const statement of derived) await session.query(statement);
   await session.query('COMMIT');
 }
 
@@ -32,7 +51,7 @@ function statements(layout: Layout, catalogKey: string): readonly (readonly [str
     accounts.map((purpose) => ({
       scope: clusterScope(clusterId(id)),
       purpose,
-      password: seal(catalogKey, 'catalog-credentials', `password of ${purpose}`),
+      password: seal(catalogKey, 'catalog-credentials', passwordOf(purpose)),
     })),
   );
   const nodes = layout.all();
@@ -94,5 +113,24 @@ function statements(layout: Layout, catalogKey: string): readonly (readonly [str
     ],
   ];
 }
+
+function computeStatements(layout: Layout): ReturnType<typeof statements> {
+  const given = `JSON_TABLE(?, '$[*]' COLUMNS (id INT PATH '$.id', agent INT PATH '$.agent', cluster INT PATH '$.cluster',
+    hostaddr VARCHAR(64) PATH '$.hostaddr', port INT PATH '$.port', instance_id VARCHAR(63) PATH '$.instanceId')) AS given`;
+  const machine = `${String(firstMachine)} + agent`;
+  return [
+    `INSERT INTO comp_nodes (id, name, hostaddr, port, db_cluster_id, user_name, passwd, status, svr_node_id)
+     SELECT id, CONCAT('comp_', id), hostaddr, port, cluster, 'abc', 'abc', 'active', ${machine} FROM ${given}`,
+    `INSERT INTO kluster_instances (instance_id, engine, machine_id, comp_node_id)
+     SELECT instance_id, 'postgres', ${machine}, id FROM ${given}`,
+  ].map((statement) => [statement, layout.comps()]);
+}
+
+const derived = [
+  'INSERT INTO kluster_topology (cluster_id, generation) SELECT id, 1 FROM db_clusters',
+  'INSERT INTO kluster_topology_applied (comp_node_id, generation) SELECT id, 1 FROM comp_nodes',
+  "INSERT INTO kluster_all_ddl_progress (cluster_id, comp_id, op_id, extension_version) SELECT db_cluster_id, id, 0, '1.9' FROM comp_nodes",
+  'INSERT INTO kluster_all_leases (cluster_id, comp_id, beat, seconds, delivered) SELECT db_cluster_id, id, 0, 15, 0 FROM comp_nodes',
+];
 
 const numbers = (count: number): readonly number[] => Array.from({ length: count }, (_, index) => index);

@@ -11,7 +11,9 @@ export const agentPort = 26_002;
 export const firstSqlPort = 26_101;
 export const lastSqlPort = firstSqlPort + nodesPerAgent - 1;
 const nodesPerShard = 3;
-const shardsPerCluster = 10;
+const shardsPerCluster = 2;
+const compsPerCluster = 2;
+const firstComputePort = 26_201;
 const machinesPerSubnet = 250;
 
 export interface NodePlace extends HostPort {
@@ -25,6 +27,16 @@ export interface NodePlace extends HostPort {
   readonly shardNumber: number;
   readonly isSource: boolean;
 }
+
+export interface CompPlace extends HostPort {
+  readonly id: number;
+  readonly agent: number;
+  readonly instanceId: string;
+  readonly cluster: number;
+}
+
+/** Of all accounts with this purpose. */
+export const passwordOf = (purpose: string): string => `password-of-${purpose}`;
 
 export class Layout {
   readonly agents: number;
@@ -59,6 +71,25 @@ export class Layout {
       shardNumber: 1 + (shard % shardsPerCluster),
       isSource: node === shard * nodesPerShard,
     };
+  }
+
+  comps(): readonly CompPlace[] {
+    return Array.from({ length: this.clusters * compsPerCluster }, (_, index) => ({
+      id: index + 1,
+      agent: index % this.agents,
+      instanceId: `simulated-comp-${String(index)}`,
+      cluster: 1 + Math.floor(index / compsPerCluster),
+      hostaddr: this.addressOf(index % this.agents),
+      port: firstComputePort + Math.floor(index / this.agents),
+    }));
+  }
+
+  primariesOf(cluster: number): readonly NodePlace[] {
+    const shards = Array.from(
+      { length: shardsPerCluster },
+      (_, index) => (cluster - 1) * shardsPerCluster + index,
+    );
+    return shards.filter((shard) => shard < this.shards).map((shard) => this.node(shard * nodesPerShard));
   }
 
   sourceOf(node: number): NodePlace {

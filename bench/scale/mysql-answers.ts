@@ -1,4 +1,5 @@
 import { grantedTables } from '../../src/base/engines/mysql/accounts/compute-grants.ts';
+import { serverVersionQuery } from '../../src/base/engines/mysql/server-version.ts';
 import type { Layout, NodePlace } from './layout.ts';
 import type { SimulatedResult } from './mysql-packets.ts';
 
@@ -17,6 +18,18 @@ export function answerOf(layout: Layout, place: NodePlace, text: string): Simula
   if (text.startsWith('XA RECOVER'))
     return { columns: ['formatID', 'gtrid_length', 'bqual_length', 'data'], rows: [] };
   if (text === 'SELECT @@GLOBAL.gtid_executed AS value') return one({ value: gtids });
+  if (text.includes('@@log_bin_basename'))
+    return one({
+      executed: gtids,
+      base: '/srv/binlog',
+      now: String(Math.round(Date.now() / 1000)),
+      purges: '0',
+      seconds: '604800',
+    });
+  if (text === 'SHOW BINARY LOGS') return one({ Log_name: 'binlog.000001', File_size: '1000' });
+  if (text.includes("COMMAND = 'clone'")) return { columns: ['1'], rows: [] };
+  if (text === serverVersionQuery) return one({ version: '9.7.4' });
+  if (text.includes('1000000 AS delay')) return one({ delay: '0' });
   if (text.includes('mysql.tables_priv')) return one({ granted: String(grantedTables.length) });
   if (!text.includes('replication_connection_configuration')) return undefined;
   const { isSource } = place;

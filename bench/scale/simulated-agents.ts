@@ -1,11 +1,26 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AgentEvent, InstanceStanding, InstanceView } from '../../src/base/core/agent-protocol.ts';
+import { text } from 'node:stream/consumers';
+import type {
+  AgentEvent,
+  InstanceStanding,
+  InstanceView,
+  MachineStats,
+  OperationView,
+} from '../../src/base/core/agent-protocol.ts';
 import { instanceId } from '../../src/base/core/ids.ts';
 import { colonAddress } from '../../src/base/core/model.ts';
 import { verifyRequest } from '../../src/base/core/trust/request-signature.ts';
 import { agentPort, type Layout, type NodePlace } from './layout.ts';
 
 const heartbeatMs = 500;
+const imageMs = 15_000;
+const stats: MachineStats = {
+  totalMemoryMb: 65_536,
+  availableMemoryMb: 8192,
+  cpuCores: 32,
+  cpuBusy: 0.25,
+  paths: [{ path: '/srv', totalMb: 1_000_000, usedMb: 400_000, availableMb: 600_000 }],
+};
 const now = (): string => new Date().toISOString();
 const line = (event: AgentEvent): string => `${JSON.stringify(event)}\n`;
 
@@ -56,6 +71,8 @@ export class SimulatedAgents {
   readonly #secret: string;
   readonly #agents: ReadonlyMap<string, number>;
   readonly #streams = new Map<number, ServerResponse>();
+  /** When each has begun, by its key. */
+  readonly #images = new Map<string, number>();
 
   constructor(layout: Layout, secret: string) {
     this.#layout = layout;
@@ -73,8 +90,13 @@ export class SimulatedAgents {
 
   async listen(): Promise<void> {
     const server = createServer((request, response) => {
-      this.#answer(request, response);
+      void text(request).then(
+        (body) => this.#answer(request, body, response),
+        () => response.destroy(),
+      );
     });
+    // As in agents; Node.js would close idle connections after five seconds.
+    server.keepAliveTimeout = 72_000;
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
       server.listen({ port: agentPort, host: '0.0.0.0', backlog: 8192 }, resolve);
@@ -88,7 +110,7 @@ export class SimulatedAgents {
       ?.write(line({ type: 'instance', at: now(), instance: instanceView(this.#layout, place, state) }));
   }
 
-  #answer(request: IncomingMessage, response: ServerResponse): void {
+  #answer(request: IncomingMessage, body: string, response: ServerResponse): void {
     const { localAddress = '' } = request.socket;
     const agent = this.#agents.get(localAddress);
     if (agent === undefined) {
@@ -97,9 +119,35 @@ export class SimulatedAgents {
     }
     const { method = '', url = '', headers } = request;
     const target = `${localAddress}:${String(agentPort)}`;
-    const signed = verifyRequest(this.#secret, { method, path: url, target, body: '' }, headers, Date.now());
-    if (signed.ok && method === 'GET' && url === '/v1/events') this.#stream(agent, response);
-    else response.writeHead(signed.ok ? 404 : 401).end();
+    const signed = verifyRequest(this.#secret, { method, path: url, target, body }, headers, Date.now());
+    if (!signed.ok) response.writeHead(401).end();
+    else if (url === '/v1/events') this.#stream(agent, response);
+    else {
+      const answer = url === '/v1/stats' ? stats : this.#operation(url);
+      response
+        .writeHead(answer === null ? 404 : 200, { 'content-type': 'application/json' })
+        .end(JSON.stringify(answer));
+    }
+  }
+
+  /** Archives are always up to date, and an image takes a fixed time. */
+  #operation(url: string): OperationView | null {
+    const key = /^\/v1\/operations\/([^?]+)/.exec(url)?.[1];
+    if (key === undefined) return null;
+    const running = { key, state: 'running', result: null, error: null } as const;
+    if (key.startsWith('archive-')) {
+      const facts = { gtids: '', committedAt: 0, missing: '', storedAt: Date.now(), error: '' };
+      return { ...running, kind: 'archive-logs', progress: { doing: 'archiving', done: 0, total: 0, facts } };
+    }
+    const began = this.#images.get(key) ?? Date.now();
+    this.#images.set(key, began);
+    const view = {
+      ...running,
+      kind: 'store-image',
+      progress: { doing: 'storing', done: Date.now() - began, total: imageMs },
+    };
+    const result = { id: key, takenAt: now(), gtids: '', bytes: 1, newBytes: 1, kept: [key] };
+    return view.progress.done < imageMs ? view : { ...view, state: 'done', result };
   }
 
   #stream(agent: number, response: ServerResponse): void {
@@ -108,6 +156,14 @@ export class SimulatedAgents {
     const instances = this.#layout
       .nodesOf(agent)
       .map((place) => instanceView(this.#layout, place, 'running'));
+    for (const comp of this.#layout.comps().filter((one) => one.agent === agent)) {
+      const { standing: _standing, ...view } = instanceView(
+        this.#layout,
+        { ...this.#layout.node(0), ...comp },
+        'running',
+      );
+      instances.push({ ...view, engine: 'postgres', engineVersion: '15.20' });
+    }
     response.write(line({ type: 'hello', at: now(), instances }));
     this.#streams.set(agent, response);
     const timer = setInterval(() => {

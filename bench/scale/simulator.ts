@@ -2,6 +2,7 @@ import { Layout } from './layout.ts';
 import type { SimulatorCounts, SimulatorOrder } from './protocol.ts';
 import { SimulatedAgents } from './simulated-agents.ts';
 import { SimulatedMysql } from './simulated-mysql.ts';
+import { simulatePostgres } from './simulated-postgres.ts';
 
 /**
  * One process that simulates all machines: their agents, and their MySQL servers as far as the manager checks
@@ -21,6 +22,7 @@ async function listen(order: SimulatorOrder & { readonly kind: 'listen' }): Prom
   const agents = new SimulatedAgents(layout, order.secret);
   const mysql = new SimulatedMysql(layout, order);
   await mysql.listen();
+  await simulatePostgres(layout, order, mysql);
   await agents.listen();
   return { layout, agents, mysql };
 }

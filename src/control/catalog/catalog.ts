@@ -133,10 +133,10 @@ export class Catalog {
     this.credentials = new Credentials(database, key, tlsOf);
     this.topologies = new Topologies(this.credentials, this.metadataNodes, database.name);
     this.shardRecords = new ShardRecords(shardKinds.map((open) => open(this)));
-    this.rememberedShards = new Remembered(database.changes, (id, signal) =>
+    this.rememberedShards = new Remembered(database.layoutChanges, (id, signal) =>
       this.shardRecords.find(id, signal),
     );
-    this.rememberedTopologies = new Remembered(database.changes, (id, signal) =>
+    this.rememberedTopologies = new Remembered(database.layoutChanges, (id, signal) =>
       database.read((sql) => this.topologies.wanted(sql, id), signal),
     );
     this.forRepairs = () => new Catalog(database.forRepairs(), key, this.metadataCluster, tlsOf);

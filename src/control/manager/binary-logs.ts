@@ -8,14 +8,14 @@ import { repeatInTerm } from './repeat-in-term.ts';
 const intervalMs = 30_000;
 
 /** They write much, and read no logs. */
-const loaders = ['import_database', 'logical_restore'];
+const loaders = new Set(['import_database', 'logical_restore']);
 
 /** Any other job may read the logs of its clusters from its start on, or make a node that does. */
 const runningJobs: FindLogReaders = async ({ services }, signal) => {
   const jobs = await services.catalog.database.peek(begunJobs, signal);
   return ({ clusterId }) =>
     jobs
-      .filter(({ jobType, clusters }) => clusters.includes(clusterId) && !loaders.includes(jobType))
+      .filter(({ jobType, clusters }) => clusters.includes(clusterId) && !loaders.has(jobType))
       .map(({ id, startedAt }) => ({ name: `job ${String(id)}`, has: startedAt.getTime() }));
 };
 

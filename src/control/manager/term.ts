@@ -116,23 +116,12 @@ export class Term {
       },
     });
     this.events = new EventLog({ catalog, logger, onLostLeadership: (error) => this.#lose(error) });
-    const recorded = new Remembered(
-      database.changes,
-      (_: null, signal) => recordedTopology(catalog, signal),
-      fallbackMs,
-    );
-    this.#topologyWatch = new TopologyWatch({
-      log: this.events,
-      logger,
-      read: async (signal) => readTopology(this.services, signal, await recorded.get(null, signal)),
-      keep: (topology, signal) =>
-        database.write((sql) => catalog.topologySnapshots.add(sql, { at: new Date(), topology }), signal),
-    });
+    this.#topologyWatch = this.#newTopologyWatch(catalog);
     this.#watches = makeWatches({
       ...options,
       catalog,
       agents,
-      changes: database.changes,
+      changes: database.layoutChanges,
       failover: config.failover,
       lostMachine: options.leaderLease?.formerLeader,
       metadataAccount: options.metadata.management,
@@ -241,6 +230,22 @@ export class Term {
   /** Interrupts the jobs; the next term resumes them. */
   async end(): Promise<void> {
     await this.#resources.release();
+  }
+
+  #newTopologyWatch(catalog: Catalog): TopologyWatch {
+    const { database } = catalog;
+    const recorded = new Remembered(
+      database.layoutChanges,
+      (_: null, signal) => recordedTopology(catalog, signal),
+      fallbackMs,
+    );
+    return new TopologyWatch({
+      log: this.events,
+      logger: this.#options.logger,
+      read: async (signal) => readTopology(this.services, signal, await recorded.get(null, signal)),
+      keep: (topology, signal) =>
+        database.write((sql) => catalog.topologySnapshots.add(sql, { at: new Date(), topology }), signal),
+    });
   }
 
   async #begin(onLeading: () => void): Promise<void> {

@@ -2,6 +2,7 @@ import { pino } from 'pino';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { instanceId } from '../../../src/base/core/ids.ts';
 import type { Json } from '../../../src/base/core/json.ts';
+import { colonAddress } from '../../../src/base/core/model.ts';
 import { pause } from '../../../src/base/core/timing.ts';
 import { binaryLogs } from '../../../src/base/engines/mysql/replication/binary-logs.ts';
 import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
@@ -220,7 +221,7 @@ describe('binary logs on a disk with too little room', () => {
     const calm = roomWith({ logger, free: 0 });
     for (const _ of [1, 2]) await calm.check(signal);
     // The second time, the disk has enough space and the nodes have just been asked.
-    expect(said.filter((line) => line.includes('are kept for now'))).toHaveLength(1);
+    expect(said.filter((line) => line.includes(colonAddress(other)))).toHaveLength(1);
     await writeTwoLogs('unseen');
     await room.check(signal);
     expect(await logs()).toBe(3);

@@ -56,6 +56,16 @@ function imagesOf(row: SqlRow): readonly BackupImage[] {
   return Value.Parse(Type.Array(BackupImage), JSON.parse(textOf(row, 'images')));
 }
 
+/** The last backup job of each cluster. Jobs from before the newest backups of all clusters are not read: there are many. */
+const attempts = `
+  SELECT CAST(SUBSTRING_INDEX(locks ->> '$[0]', ':', -1) AS SIGNED) AS cluster_id,
+         MAX(IF(phase = 'ended', submitted_at, UTC_TIMESTAMP(3))) AS attempted_at
+    FROM kluster_jobs
+   WHERE job_type = 'manual_backup_cluster' AND job_id >= (SELECT MIN(job_id) FROM (
+           SELECT MAX(job_id) AS job_id FROM kluster_backups JOIN db_clusters ON id = cluster_id GROUP BY cluster_id
+           UNION ALL SELECT MIN(job_id) FROM kluster_jobs WHERE phase <> 'ended') AS firsts)
+   GROUP BY 1`;
+
 /** The oldest image counts, because a table move stores a single shard again. */
 const oldestOf = (images: readonly BackupImage[]): Date =>
   new Date(Math.min(...images.map(({ takenAt }) => Date.parse(takenAt))));
@@ -156,13 +166,12 @@ export class Backups {
               (SELECT MAX(good.tried_at) FROM kluster_backups AS good
                 WHERE good.cluster_id = newest.cluster_id AND JSON_VALUE(good.trial, '$.error') = '') AS verified_at,
               (SELECT MIN(coldbackup_period) FROM shards WHERE db_cluster_id = newest.cluster_id) AS period,
-              (SELECT MAX(IF(job.phase = 'ended', job.submitted_at, UTC_TIMESTAMP(3)))
-                 FROM kluster_jobs AS job WHERE job.job_type = 'manual_backup_cluster'
-                  AND job.locks = JSON_ARRAY(CONCAT('backup:', newest.cluster_id))) AS attempted_at,
+              attempt.attempted_at,
               EXISTS (SELECT 1 FROM shards WHERE shards.db_cluster_id = newest.cluster_id
                          AND shards.id NOT IN (SELECT shard_id FROM kluster_mirrors_only)
                          AND NOT JSON_CONTAINS(newest.images, JSON_OBJECT('shardId', shards.id))) AS lacks_shard
          FROM kluster_backups AS newest JOIN db_clusters ON db_clusters.id = newest.cluster_id
+              LEFT JOIN (${attempts}) AS attempt ON attempt.cluster_id = newest.cluster_id
         WHERE newest.job_id = (SELECT MAX(other.job_id) FROM kluster_backups AS other
                                 WHERE other.cluster_id = newest.cluster_id)`,
       [],

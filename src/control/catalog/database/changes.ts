@@ -1,17 +1,30 @@
-import type { Bell } from '../../../base/system/bell.ts';
+import { Bell } from '../../../base/system/bell.ts';
 import type { Sql } from './sql.ts';
 
 /** Tables that only record what has happened, and are written all the time. No loop waits for their rows. */
 const history =
   /^\s*(?:INSERT INTO|UPDATE|DELETE FROM) `?(?:kluster_job|cluster_general_job_log|kluster_events|kluster_audit|kluster_commit_marks|kluster_sequences|commit_log_)/;
 
-/** Calls `changed` when a statement has written a row outside of the history. */
-export function noticingChanges(sql: Sql, changed: () => void): Sql {
+/** Tables that change often, and say nothing about machines, clusters and nodes. */
+const beside =
+  /^\s*(?:INSERT INTO|UPDATE|DELETE FROM) (?:kluster_backups|cluster_coldbackups|kluster_side|cluster_rcr_|kluster_import|table_move_jobs|kluster_all_table_changes)/;
+
+export type Bells = Readonly<Record<'changes' | 'layoutChanges', Bell>>;
+
+export function newBells(): Bells {
+  const bells = { changes: new Bell(), layoutChanges: new Bell() };
+  bells.layoutChanges.listen(() => bells.changes.ring());
+  return bells;
+}
+
+/** Collects the bells that must ring after these statements. Any statement that it does not know rings both. */
+export function noticingChanges(sql: Sql, due: Set<keyof Bells>): Sql {
   return {
     ...sql,
     async execute(text, parameters) {
       const change = await sql.execute(text, parameters);
-      if (change.affectedRows > 0 && !history.test(text)) changed();
+      if (change.affectedRows > 0 && !history.test(text))
+        due.add(beside.test(text) ? 'changes' : 'layoutChanges');
       return change;
     },
   };

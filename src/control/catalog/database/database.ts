@@ -14,7 +14,7 @@ import {
   type TlsOf,
 } from '../../../base/engines/sql.ts';
 import { Bell } from '../../../base/system/bell.ts';
-import { noticingChanges } from './changes.ts';
+import { noticingChanges, type Bells, newBells } from './changes.ts';
 import { isCommitted, markCommit } from './commit-marks.ts';
 import { ConnectionPool } from './connection-pool.ts';
 import { isAway, isLockConflict, MetadataError, metadataError } from './metadata-error.ts';
@@ -56,9 +56,8 @@ const reserveConnections = 5;
 const keepAliveMs = 60_000;
 
 /** What the handles of one term have in common. */
-interface Shared {
+interface Shared extends Bells {
   readonly pools: Readonly<Record<'general' | 'repairs', ConnectionPool>>;
-  readonly changes: Bell;
   epoch: Epoch | undefined;
 }
 
@@ -115,6 +114,11 @@ export class MetadataDatabase {
     return this.shared.changes;
   }
 
+  /** Rings only for the changes that may concern machines, clusters and their nodes. */
+  get layoutChanges(): Bell {
+    return this.shared.layoutChanges;
+  }
+
   /** With the administrator's account, for connections outside of the pool. */
   get address(): SqlAddress {
     return this.pool.address;
@@ -143,7 +147,7 @@ export class MetadataDatabase {
         },
       });
     const pools = { general: pool(options.connectionLimit ?? 8), repairs: pool(repairConnections) };
-    return new MetadataDatabase({ pools, changes: new Bell(), epoch: undefined });
+    return new MetadataDatabase({ pools, ...newBells(), epoch: undefined });
   }
 
   /**
@@ -151,7 +155,7 @@ export class MetadataDatabase {
    * write.
    */
   forAnotherTerm(): MetadataDatabase {
-    return new MetadataDatabase({ ...this.shared, changes: new Bell(), epoch: undefined });
+    return new MetadataDatabase({ ...this.shared, ...newBells(), epoch: undefined });
   }
 
   /** A handle in the same term with connections that jobs, requests and routine work never get. */
@@ -182,7 +186,7 @@ export class MetadataDatabase {
    * possible.
    */
   forRehearsal(): MetadataDatabase {
-    return new MetadataDatabase({ ...this.shared, changes: new Bell() }, this.pool, 'ROLLBACK');
+    return new MetadataDatabase({ ...this.shared, ...newBells() }, this.pool, 'ROLLBACK');
   }
 
   /** The server that new connections use. */
@@ -234,17 +238,14 @@ export class MetadataDatabase {
    * replicas, the error says that the outcome is unknown.
    */
   async write<T>(run: (sql: Sql) => Promise<T>, signal: AbortSignal = never()): Promise<T> {
-    let hasChanged = false;
-    const changed = (): void => {
-      hasChanged = true;
-    };
-    const once = this.onceOnly(this.requireEpoch(), (sql) => run(noticingChanges(sql, changed)), signal);
+    const due = new Set<keyof Bells>();
+    const once = this.onceOnly(this.requireEpoch(), (sql) => run(noticingChanges(sql, due)), signal);
     return retry(
       { ...conflictDelays, attempts: writeAttempts, signal, jitter: true, when: isLockConflict },
       () => this.moving(signal, once),
     ).finally(() => {
       // Also after an error, because the outcome of a commit can be unknown.
-      if (hasChanged) this.changes.ring();
+      for (const bell of due) this.shared[bell].ring();
     });
   }
 
@@ -277,7 +278,7 @@ export class MetadataDatabase {
     return this.transaction({ begin: beginWrite, signal }, async (sql) => {
       await requireCurrent(sql, epoch);
       return this.administer(run, signal);
-    }).finally(() => this.changes.ring());
+    }).finally(() => this.layoutChanges.ring());
   }
 
   /**

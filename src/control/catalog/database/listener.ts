@@ -27,7 +27,7 @@ const poll = `
   FROM kluster_leadership`;
 
 /**
- * Rings `database.changes` for the changes that the leader has not made itself. Its connection sleeps between two polls, and
+ * Rings `database.layoutChanges` for the changes that the leader has not made itself. Its connection sleeps between two polls, and
  * compute nodes interrupt the sleep.
  * @param failed gets `stale_epoch` when another manager leads
  */
@@ -36,7 +36,7 @@ export function listenForChanges(database: MetadataDatabase, failed: (error: unk
   const look = async (sql: Sql, signal: AbortSignal): Promise<void> => {
     const [row = {}] = await sql.rows(poll, [], (found) => found);
     if (numberOf(row, 'epoch') !== database.epoch) await database.write(() => Promise.resolve(), signal);
-    if (textOf(row, 'digest') !== known) database.changes.ring();
+    if (textOf(row, 'digest') !== known) database.layoutChanges.ring();
     known = textOf(row, 'digest');
     await sql.rows('SELECT SLEEP(?)', [pollSeconds], () => null);
   };

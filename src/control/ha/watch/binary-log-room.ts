@@ -90,7 +90,7 @@ export class BinaryLogRoom {
   constructor(options: BinaryLogRoomOptions) {
     const { catalog } = options;
     this.#options = options;
-    this.#nodes = new Remembered(catalog.database.changes, (_, signal) =>
+    this.#nodes = new Remembered(catalog.database.layoutChanges, (_, signal) =>
       catalog.readStorageNodes({}, signal),
     );
   }

@@ -30,7 +30,7 @@ const pushDeadlineMs = 60_000;
 /** In ms; time between two checks of an active compute node. */
 const proofIntervalMs = 10_000;
 /** In ms, between any two of these checks in a large fleet. Agents still report a silent compute node at once. */
-const proofDistanceMs = 50;
+const proofDistanceMs = 100;
 /** In ms; the same for a compute node that was inactive when the catalog was last read. */
 const doubtIntervalMs = 2000;
 const proofDeadlineMs = 60_000;

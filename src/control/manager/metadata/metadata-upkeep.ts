@@ -57,7 +57,7 @@ export class MetadataUpkeep {
     const { signal } = this.#ending;
     catalog.metadataCluster.follow((record) => {
       this.#lead(record);
-      catalog.database.changes.ring();
+      catalog.database.layoutChanges.ring();
       this.#mirrorSoon();
     });
     if ((await catalog.metadataCluster.read(signal)) === undefined) return undefined;

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { folderOf, metadataFolder } from '../../../base/core/backups/folders.ts';
+import { groupBy } from '../../../base/core/group-by.ts';
 import type { ShardId, ClusterId } from '../../../base/core/ids.ts';
 import type { BackupStorage } from '../../../control/catalog/backups/backup-storages.ts';
 import type { Catalog } from '../../../control/catalog/catalog.ts';
@@ -43,15 +44,18 @@ interface ArchivePlace {
 export async function archivesOf(installation: Installation, sql: Sql): Promise<readonly Archive[]> {
   const { backups, backupKeys, backupStorages, shards } = installation.catalog;
   const archives = new Map<string, Archive>();
+  const shardsOf = groupBy(await shards.list(sql), ({ clusterId }) => clusterId);
+  const storages = new Map<string, BackupStorage>();
   for (const newest of await backups.scheduled(sql)) {
-    const storage = await backupStorages.find(sql, newest.storage);
+    const storage = storages.get(newest.storage) ?? (await backupStorages.find(sql, newest.storage));
     if (storage === undefined) continue;
+    storages.set(newest.storage, storage);
     const key = newest.isEncrypted ? (await backupKeys.require(sql, newest.id)).key : null;
     const add = (shard: ShardId | null, folder: string): void => {
       const archive = { shard, cluster: shard === null ? null : newest.id, folder, storage, key };
       archives.set(archiveKey(archive), archive);
     };
-    for (const shard of await shards.list(sql, newest.id))
+    for (const shard of shardsOf.get(newest.id) ?? [])
       add(shard.id, folderOf(installation, newest, shard.name));
     // Several clusters may use the same folder.
     add(null, metadataFolder(installation, newest));

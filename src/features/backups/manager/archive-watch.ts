@@ -28,6 +28,8 @@ interface ArchiveWatchOptions extends WatchContext {
 }
 
 const intervalMs = 10_000;
+/** More are asked half as often. Their reports still count as fresh. */
+const manyArchives = 200;
 /** In ms; for an archive that has just begun and has not reported anything yet. */
 const firstReportMs = 1000;
 const refreshMs = 15_000;
@@ -112,7 +114,9 @@ export class ArchiveWatch {
     const view = await (shard === null
       ? this.#archiveMetadata(watched.archive, signal)
       : this.#archiveShard(shard, watched, signal));
-    return view?.progress === null ? { inMs: firstReportMs } : spread(intervalMs);
+    return view?.progress === null
+      ? { inMs: firstReportMs }
+      : spread(this.#watched.size > manyArchives ? 2 * intervalMs : intervalMs);
   }
 
   /** Null if the shard has no node that could store its logs. */

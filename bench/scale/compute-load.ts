@@ -1,0 +1,59 @@
+import type { HostPort } from '../../src/base/core/model.ts';
+import { sharedAbort } from '../../src/base/core/shared-abort.ts';
+import { pause } from '../../src/base/core/timing.ts';
+import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import { metadataDatabaseName } from '../../src/control/catalog/database/database.ts';
+import { type CompPlace, type Layout, passwordOf } from './layout.ts';
+
+/** In seconds, between two renewals of the lease and of the progress. */
+const renewalSeconds = 4;
+
+/** What an idle compute node sends in this second: see `compute/src/cluster/waker/`. */
+function statementsOf({ cluster, id }: CompPlace, second: number): readonly string[] {
+  const [own, node] = [`WHERE cluster_id = ${String(cluster)}`, String(id)];
+  const renewals = [
+    `UPDATE kluster_ddl_progress SET seen = NOW(3) ${own} AND comp_id = ${node}`,
+    `UPDATE kluster_leases SET beat = beat + 1 ${own} AND comp_id = ${node}`,
+  ];
+  return [
+    `SELECT (SELECT MAX(id) FROM ddl_ops_log_cluster_${String(cluster)}) AS entry,
+            (SELECT BIT_XOR(CRC32(CONCAT_WS(' ', comp_id, alone, excluded, fence, fenced_shard))) FROM kluster_members ${own}) AS members,
+            (SELECT SUM(counted) FROM kluster_table_counts ${own} AND name_hash = 0) AS counted,
+            (SELECT newest FROM kluster_turns ${own} AND id = 0) AS turn,
+            EXISTS (SELECT 1 FROM kluster_lockers ${own} AND comp_id <> ${node}) AS lockers,
+            EXISTS (SELECT 1 FROM kluster_advisory_locks ${own} AND is_granted = 0) AS claims`,
+    `INSERT INTO kluster_members (cluster_id, comp_id) VALUES (${String(cluster)}, ${node}) ON DUPLICATE KEY UPDATE seen = NOW(3)`,
+    ...((second + id) % renewalSeconds === 0 ? renewals : []),
+  ];
+}
+
+/** Runs `work` while each compute node has a session with the metadata server, under the account of its cluster. */
+export async function withComputeLoad<T>(
+  layout: Layout,
+  metadata: HostPort,
+  work: () => Promise<T>,
+): Promise<T> {
+  const over = sharedAbort();
+  const run = async (comp: CompPlace): Promise<void> => {
+    await pause(comp.id * 13, over.signal);
+    const address = {
+      ...metadata,
+      user: `kluster_compute_${String(comp.cluster)}`,
+      password: passwordOf('metadata'),
+      database: metadataDatabaseName,
+      connectTimeoutMs: 60_000,
+      statementTimeoutMs: 60_000,
+    };
+    await withMysql(address, new AbortController().signal, async (session) => {
+      for (let second = 0; !over.signal.aborted; second += 1) {
+        const next = pause(1000);
+        for (const statement of statementsOf(comp, second)) await session.query(statement);
+        await next;
+      }
+    });
+  };
+  const load = Promise.allSettled(layout.comps().map(run));
+  const result = await work().finally(() => over.abort());
+  for (const ended of await load) if (ended.status === 'rejected') throw ended.reason;
+  return result;
+}
