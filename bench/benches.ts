@@ -17,6 +17,7 @@ export const benches: Readonly<Record<string, Bench>> = {
   distributed: async (options) => (await import('./distributed.ts')).benchDistributed(options),
   everyday: async (options) => (await import('./everyday.ts')).benchEveryday(options),
   failover: async (options) => (await import('./failover.ts')).benchFailover(options),
+  fleet: async (options) => (await import('./fleet.ts')).benchFleet(options),
   'foreign-keys': async (options) => (await import('./foreign-keys.ts')).benchForeignKeys(options),
   idle: async (options) => (await import('./idle.ts')).benchIdle(options),
   import: async (options) => (await import('./import.ts')).benchImport(options),
@@ -32,6 +33,7 @@ export const benches: Readonly<Record<string, Bench>> = {
   shards: async (options) => (await import('./shards.ts')).benchShards(options),
   standby: async (options) => (await import('./standby.ts')).benchStandby(options),
   statements: async (options) => (await import('./statements.ts')).benchStatements(options),
+  tables: async (options) => (await import('./tables.ts')).benchTables(options),
   tpch: async (options) => (await import('./distributed.ts')).benchTpch(options),
   update: async (options) => (await import('./update.ts')).benchUpdate(options),
 };

@@ -1,0 +1,154 @@
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { BenchCluster } from './failover/bench-cluster.ts';
+import { inCrowd, limitServers, outage } from './fleet/crowded-failover.ts';
+import { computeConnections, percentOfCore, statementsPerSecond } from './fleet/metadata-load.ts';
+import type { BenchOptions } from './options.ts';
+import { roundsOf, shown, type Result } from './page/result.ts';
+import { createPlainCluster, withSessions } from './support/clusters.ts';
+import { BenchInstallation } from './support/installation.ts';
+import { median } from './support/statistics.ts';
+import { report, type Figures, type Targets } from './support/targets.ts';
+import { withWorkspace } from './support/workspace.ts';
+
+/** What real clusters cost the manager and the metadata server, and whether they delay the failover of another one. */
+
+const computer = '127.0.24.151';
+const addresses = { manager: '127.0.24.150', machines: [computer, '127.0.24.152', '127.0.24.153'] };
+const usual = { clusters: 10, sessions: 200, flooders: 100, seconds: 30, rounds: 5 };
+const quick = { clusters: 2, sessions: 10, flooders: 4, seconds: 3, rounds: 1 };
+const coresOfOthers = 0.05;
+
+type Size = typeof usual;
+
+const titles = {
+  node: 'metadata statements a second: each idle compute node',
+  manager: 'metadata statements a second: the manager with one idle cluster',
+  connections: 'metadata connections with idle sessions that have committed on two shards',
+  cpu: 'all clusters idle: manager and metadata server, % of a core',
+  failover: 'failover beside backups and a flood ÷ alone',
+};
+
+const targets: Targets = {
+  [titles.node]: { atMost: 5 },
+  [titles.manager]: { atMost: 10 },
+  [titles.connections]: { atMost: 20 },
+  [titles.cpu]: { atMost: 15 },
+  [titles.failover]: { atMost: 2 },
+};
+
+export function benchFleet(options: BenchOptions): Promise<Result> {
+  const size = options.quick ? quick : { ...usual, rounds: options.rounds ?? usual.rounds };
+  return withWorkspace(addresses.machines, async (directory) => {
+    const installation = await BenchInstallation.start(directory, {
+      ...addresses,
+      failover: { fastPerHour: 1_000_000 },
+    });
+    const first = await createPlainCluster(installation, {
+      shards: '2',
+      comps: '2',
+      dbcfg: '1',
+      max_connections: '200',
+    });
+    const ofOne = await oneCluster(installation, first, size);
+    const clusters = [first];
+    while (clusters.length < size.clusters)
+      clusters.push(await createPlainCluster(installation, { shards: '1', comps: '2', dbcfg: '1' }));
+    await sleep(size.seconds * 1000);
+    const idle = {
+      [titles.cpu]: await percentOfCore(installation, size.seconds),
+      'all clusters idle: metadata statements a second of the manager': (
+        await statementsPerSecond(installation, size.seconds)
+      ).others,
+    };
+    console.error({ ...ofOne, ...idle });
+    await installation.run('create_backup_storage', {
+      name: 'bench',
+      stype: 'LOCAL',
+      path: join(directory, 'vault'),
+    });
+    const victim = await BenchCluster.create(installation, {
+      haMode: 'rbr',
+      storage: addresses.machines,
+      computer,
+    });
+    const figures = {
+      ...ofOne,
+      ...idle,
+      ...(await failovers(installation, victim, { first, clusters }, size)),
+    };
+    const lost = await victim.lostSince();
+    report('fleet', figures, targets);
+    return {
+      table: [
+        ['what', 'measured'],
+        ...Object.entries(figures).map(([title, value]) => [title, shown(value)]),
+      ],
+      method:
+        `${String(size.clusters)} clusters with two compute nodes each, ${String(size.sessions)} idle sessions, windows of ${String(size.seconds)} s. ` +
+        `Failovers of a further cluster: median of ${roundsOf(size.rounds)}. Meanwhile the others back up without a pause, ` +
+        `${String(size.flooders)} sessions of one take advisory locks, and each of their servers has ${String(coresOfOthers)} cores.`,
+      faults: lost === 0 ? [] : [`${String(lost)} acknowledged rows are lost`],
+    };
+  });
+}
+
+async function oneCluster(installation: BenchInstallation, cluster: string, size: Size): Promise<Figures> {
+  await sleep((size.seconds * 1000) / 2);
+  const { compute, others } = await statementsPerSecond(installation, size.seconds);
+  const { shards, comps } = await installation.client.cluster(cluster);
+  const connections = await withSessions(
+    installation,
+    { cluster, count: size.sessions },
+    async (sessions) => {
+      for (const [index, { shard_id: shard }] of shards.entries())
+        await sessions[0]?.query(
+          `CREATE TABLE part_${String(index)} (id serial PRIMARY KEY) WITH (shard = ${String(shard)})`,
+        );
+      for (const session of sessions)
+        await session.query('INSERT INTO part_0 DEFAULT VALUES; INSERT INTO part_1 DEFAULT VALUES');
+      await sleep(3000);
+      return computeConnections(installation);
+    },
+  );
+  return {
+    [titles.node]: compute / comps.length,
+    [titles.manager]: others,
+    [titles.connections]: connections,
+  };
+}
+
+/** The rounds alternate, so that other load on the machine affects both kinds equally. */
+async function failovers(
+  installation: BenchInstallation,
+  victim: BenchCluster,
+  { first, clusters }: { readonly first: string; readonly clusters: readonly string[] },
+  size: Size,
+): Promise<Figures> {
+  const rounds: { readonly alone: number; readonly value: number; readonly floodPerSecond: number }[] = [];
+  try {
+    await withSessions(installation, { cluster: first, count: size.flooders }, async (flooders) => {
+      await limitServers(installation, clusters, coresOfOthers);
+      for (let round = 0; round < size.rounds; round += 1) {
+        await victim.untilWhole();
+        const alone = await outage(victim, 2 * round);
+        await victim.untilWhole();
+        rounds.push({
+          alone,
+          ...(await inCrowd({ installation, clusters, flooders }, () => outage(victim, 2 * round + 1))),
+        });
+        console.error(rounds.at(-1));
+      }
+    });
+  } finally {
+    await limitServers(installation, clusters, 0);
+    // Only this removes their cgroups.
+    for (const id of clusters) await installation.run('delete_cluster', { cluster_id: id });
+  }
+  const of = (name: keyof (typeof rounds)[number]): number => median(rounds.map((round) => round[name]));
+  return {
+    'failover alone, ms without writes': of('alone'),
+    [titles.failover]: of('value') / of('alone'),
+    'the flood: metadata transactions a second': of('floodPerSecond'),
+  };
+}
