@@ -10,6 +10,7 @@
 #include "catalog/pg_foreign_table.h"
 #include "utils/lsyscache.h"
 
+#include "base/clock.h"
 #include "definitions/tables/ddl_place.h"
 #include "remote/connection.h"
 #include "table/partition_shard.h"
@@ -18,6 +19,20 @@
 
 /* In bytes; smaller differences between shards are ignored, because MySQL's numbers are estimates. */
 #define PLACEMENT_UNIT (64 * 1024 * 1024)
+
+/* Counting reads all tables of the database. So its result serves one more new table for so many that its shard has ... */
+#define TABLES_PER_REUSE 100
+
+/* ... within this time, in ms. */
+#define REUSE_MILLISECONDS 10000
+
+static struct
+{
+	Oid namespace;
+	uint32 shard;
+	int reuses;
+	int64 counted_at;
+} last;
 
 /* A shard that accepts tables, with the number of tables that it has. */
 typedef struct Candidate
@@ -129,11 +144,21 @@ kluster_place_table(Oid namespace)
 		shards[i].shard = (uint32) list_nth_int(ids, i);
 	if (count == 1)
 		return best->shard;
+	if (last.namespace == namespace && last.reuses > 0 && kluster_age(last.counted_at) < REUSE_MILLISECONDS &&
+		list_member_int(ids, (int) last.shard))
+	{
+		last.reuses--;
+		return last.shard;
+	}
 	count_tables(shards, count, namespace);
 	for (int i = 1; i < count; i++)
 		if (shards[i].in_schema > best->in_schema ||
 			(shards[i].in_schema == best->in_schema && shards[i].in_database > best->in_database))
 			best = &shards[i];
+	last.namespace = namespace;
+	last.shard = best->shard;
+	last.reuses = best->in_database / TABLES_PER_REUSE;
+	last.counted_at = kluster_clock();
 	return best->in_database > 0 ? best->shard : kluster_emptiest_shard(ids);
 }
 
