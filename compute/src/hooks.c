@@ -435,6 +435,7 @@ finish_executor(QueryDesc *query)
 	bool is_outermost = kluster_track_finish(query);
 
 	TRACKED(is_outermost, finish_query(query, is_outermost));
+	kluster_rest_metadata();
 }
 
 static void
@@ -521,6 +522,7 @@ process_utility(PlannedStmt *planned, const char *source, bool read_only, Proces
 		if (is_outermost)
 			kluster_track_utility_done(completion);
 	});
+	kluster_rest_metadata();
 }
 
 static void

@@ -45,7 +45,7 @@
 #include "remote/connections/deadlock.h"
 #include "remote/connections/fence.h"
 #include "remote/connections/prepared.h"
-#include "remote/connections/quota.h"
+#include "remote/connections/rest.h"
 #include "remote/connections/settle.h"
 #include "remote/replicas/permission.h"
 #include "remote/statements/global_transaction.h"
@@ -82,7 +82,7 @@ _PG_init(void)
 	kluster_wakeup_init();
 	kluster_topology_init();
 	kluster_waker_init();
-	kluster_quota_init();
+	kluster_rest_init();
 	kluster_closure_init();
 	kluster_freshness_init();
 	kluster_fence_init();

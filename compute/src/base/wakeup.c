@@ -127,14 +127,14 @@ kluster_begin_peer_wait(void)
 {
 	int64 now = kluster_clock();
 
-	return (KlusterPeerWait){.begun_at = now, .read_at = now};
+	return (KlusterPeerWait){.begun_at = now, .read_at = now, .fallback = LONGEST_FALLBACK};
 }
 
 static long
 pause_until_read(const KlusterPeerWait *wait, bool is_woken)
 {
 	int64 waited = (wait->read_at - wait->begun_at) / KLUSTER_MILLISECOND;
-	long pause = (long) Min(SHORTEST_FALLBACK + waited / 2, LONGEST_FALLBACK);
+	long pause = (long) Min(SHORTEST_FALLBACK + waited / 2, wait->fallback);
 
 	if (is_woken)
 		pause = Min(wait->reads / READS_PER_MILLISECOND_OF_GAP, LONGEST_GAP);

@@ -54,6 +54,7 @@ typedef struct KlusterPeerWait
 	int64 begun_at;
 	int64 read_at;
 	int reads;
+	long fallback; /* the longest time between two reads; the caller may raise it */
 } KlusterPeerWait;
 
 /* Before the first read. */

@@ -226,7 +226,7 @@ kluster_topology_if_set(void)
 	if (!is_loaded(0) && !sleep_until(is_loaded, 0, LOADING_MILLISECONDS))
 		ereport(ERROR, (errcode(ERRCODE_CANNOT_CONNECT_NOW),
 						errmsg("the topology of the cluster is still being loaded"),
-						errhint("The server log has the errors of \"kluster topology loader\".")));
+						errhint("The server log has the errors of \"kluster waker\".")));
 	if (copy_context == NULL || copy_version != kluster_topology_version())
 		copy_document();
 	return copy;

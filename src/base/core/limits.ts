@@ -21,7 +21,10 @@ export const leastStorageConnections = (clients: number): number => clients + in
 /** Beside that of its transaction, a session can have a connection for snapshots of statements, and one for waits and DDL. */
 export const storageConnections = (clients: number): number => leastStorageConnections(3 * clients);
 
-/** A session keeps one connection for its commit decisions, and one for consistent reads. The rest is for managers. */
+/** The limit of a cluster's account. A session at work can have two connections; a node has workers and up to 64 holders. */
+export const accountConnections = (clients: number, nodes: number): number => 2 * clients + 100 * nodes;
+
+/** Two for each session. The rest is for managers and background workers. */
 export const metadataConnections = (clients: number): number => 2 * clients + 200;
 
 /**

@@ -47,6 +47,7 @@ import { startWatches } from './repeat-in-term.ts';
 import { startRetention } from './retention.ts';
 import { withStartRetries } from './start-retries.ts';
 import { makeWatches, type Watches } from './watches.ts';
+import { startAccountLimits } from './limit-accounts.ts';
 
 export interface TermOptions extends ManagerParts {
   readonly home: Home;
@@ -295,6 +296,7 @@ export class Term {
       ],
       this.#resources,
     );
+    startAccountLimits(this.services, this.#resources);
     this.#topologyWatch.start();
 
     await this.jobs.start();

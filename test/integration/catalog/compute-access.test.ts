@@ -22,6 +22,7 @@ import { Resources } from '../../../src/base/system/resources.ts';
 import { makeCluster, newMachine, type MadeCluster } from '../../support/catalog/catalog-fixtures.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
+import { limitComputeAccounts } from '../../../src/control/catalog/account-limits.ts';
 
 /**
  * The rights of the compute nodes' accounts in the metadata database, in an installation created by an
@@ -365,4 +366,24 @@ it('a requested move that cannot begin delays no others, and the compute node le
     sql.execute(`UPDATE ${request} SET asked_at = asked_at - INTERVAL 1 MINUTE WHERE token = 11`),
   );
   await failed(11, 'no route');
+});
+
+it('the limit of a cluster follows its sessions, once no compute node has an earlier version', async () => {
+  const limitAfter = async (change: string): Promise<unknown> => {
+    await database.administer((session) => session.query(change));
+    await limitComputeAccounts(database, 1000, signal());
+    const [row] = await database.administer((session) =>
+      session.rows('SELECT max_user_connections FROM mysql.user WHERE User = ?', [
+        `kluster_compute_${String(own)}`,
+      ]),
+    );
+    return Number(row?.['max_user_connections']);
+  };
+  await limitAfter('SET GLOBAL max_connections = 400');
+  await limitAfter(
+    `REPLACE INTO kluster_all_ddl_progress (cluster_id, comp_id, op_id) VALUES (${String(own)}, 1, 5)`,
+  );
+  expect(await limitAfter('UPDATE comp_nodes SET max_conns = 20')).toBe(0);
+  expect(await limitAfter("UPDATE kluster_all_ddl_progress SET extension_version = '1.9'")).toBe(140);
+  expect(await limitAfter('UPDATE comp_nodes SET max_conns = 1000')).toBe(300);
 });

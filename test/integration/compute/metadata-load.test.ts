@@ -4,13 +4,13 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { heardOn, patiently, valueOf } from '../../support/clusters/cluster-messages.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { rowsAt, startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
+import { numberAt, ofCluster, sentDuring, sessions } from '../../support/clusters/metadata-cost.ts';
 
 /** What two compute nodes cost the metadata server. */
 
 let node: ComputeNode;
 let other: SecondComputeNode;
 
-const quota = 32;
 const workersOfNode = 7;
 const soon = { ...patiently, interval: 2 };
 
@@ -24,37 +24,15 @@ beforeAll(async () => {
     CREATE TABLE two (id int PRIMARY KEY) WITH (shard = 2)`);
 });
 
-const numberAt = async (sql: string): Promise<number> =>
-  Number(Object.values((await rowsAt(node, 'metadata', sql))[0] ?? {})[0]);
-
-const ofCluster = "FROM information_schema.PROCESSLIST WHERE USER = 'kluster_compute_1'";
-const connections = (): Promise<number> => numberAt(`SELECT COUNT(*) ${ofCluster}`);
-const sleepers = (): Promise<number> => numberAt(`SELECT COUNT(*) ${ofCluster} AND STATE = 'User sleep'`);
-
-/** The statements of the compute nodes during the work, and `Connect` for each new connection. */
-async function sentDuring(work: () => Promise<unknown>): Promise<string[]> {
-  await rowsAt(node, 'metadata', 'TRUNCATE mysql.general_log');
-  await rowsAt(node, 'metadata', "SET GLOBAL log_output = 'TABLE', GLOBAL general_log = ON");
-  await work();
-  await rowsAt(node, 'metadata', 'SET GLOBAL general_log = OFF');
-  const rows = await rowsAt(
-    node,
-    'metadata',
-    `SELECT IF(command_type = 'Query', CONVERT(LEFT(argument, 120) USING utf8mb4), 'Connect') AS text FROM mysql.general_log
-      WHERE user_host LIKE '%kluster_compute%' AND command_type IN ('Query', 'Connect')`,
-  );
-  return rows.map((row) => String(row['text']));
-}
+const connections = (): Promise<number> => numberAt(node, `SELECT COUNT(*) ${ofCluster}`);
+const sleepers = (): Promise<number> =>
+  numberAt(node, `SELECT COUNT(*) ${ofCluster} AND STATE = 'User sleep'`);
 
 /** For each node. */
 async function statementsPerSecond(): Promise<number> {
-  const begun = performance.now();
-  const sent = await sentDuring(() => sleep(4000));
-  return sent.includes('Connect') ? Infinity : sent.length / 2 / ((performance.now() - begun) / 1000);
+  const sent = await sentDuring(node, () => sleep(4000));
+  return sent.includes('Connect') ? Infinity : sent.length / 2 / 4;
 }
-
-const sessions = (count: number, at: { session(): Promise<Client> }): Promise<Client[]> =>
-  Promise.all(Array.from({ length: count }, () => at.session()));
 
 let lastId = 1000;
 function transfer(session: Client): Promise<unknown> {
@@ -84,7 +62,7 @@ describe('idle compute nodes', () => {
     async (statement) => {
       const here = await node.session();
       await expect.poll(sleepers, patiently).toBe(2);
-      const sent = await sentDuring(async () => {
+      const sent = await sentDuring(node, async () => {
         for (let round = 0; round < 10; round += 1) {
           await here.query(statement);
           await expect.poll(sleepers, soon).toBe(2);
@@ -110,7 +88,7 @@ describe('idle compute nodes', () => {
 describe('sessions', () => {
   it('commit on two shards without a connection of their own', async () => {
     const all = [...(await sessions(40, node)), ...(await sessions(40, other))];
-    const sent = await sentDuring(async () => {
+    const sent = await sentDuring(node, async () => {
       for (const session of all) await transfer(session);
     });
     expect(sent.filter((text) => text.includes('commit_log')).length).toBeGreaterThanOrEqual(all.length);
@@ -140,26 +118,5 @@ describe('sessions', () => {
     }
     await expect.poll(connections, { timeout: 25_000 }).toBeLessThanOrEqual(2 * workersOfNode);
     for (const session of all) await session.query(`ROLLBACK; ${work}`);
-  });
-
-  it('wait for each other instead of exceeding the quota', async () => {
-    const all = await sessions(60, node);
-    const blocker = rowsAt(
-      node,
-      'metadata',
-      'SELECT SLEEP(25) FROM kluster_all_turns WHERE id = 0 FOR UPDATE',
-    ).catch(() => []);
-    const blocking =
-      "SELECT MAX(ID) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT SLEEP(25)%' AND STATE = 'User sleep'";
-    await expect.poll(() => numberAt(blocking), patiently).toBeGreaterThan(0);
-    const heard = await heardOn(await other.session(), 'news');
-    const sent = Promise.all(all.map((session, index) => session.query(`NOTIFY news, '${String(index)}'`)));
-    const waiting = () => numberAt(`SELECT COUNT(*) ${ofCluster} AND INFO LIKE 'INSERT INTO kluster_turns%'`);
-    await expect.poll(waiting, patiently).toBeGreaterThanOrEqual(quota);
-    await transfer(await node.session());
-    expect(await waiting()).toBe(quota);
-    await rowsAt(node, 'metadata', `KILL QUERY ${String(await numberAt(blocking))}`);
-    await Promise.all([blocker, sent]);
-    await expect.poll(() => heard.length, patiently).toBe(all.length);
   });
 });

@@ -26,6 +26,9 @@
 /* In ms; between two checks whether a waiting session is the victim of a deadlock. */
 #define TICK_MILLISECONDS 50
 
+/* In ms; between two checks of a claim without a wake-up. Spare instances of applications wait for months. */
+#define QUIET_MILLISECONDS 10000
+
 /* A lock that this session has or is claiming. */
 typedef struct Held
 {
@@ -208,6 +211,7 @@ claim_in_cluster(const KlusterAdvisoryLock *lock, bool waits, int64 begun)
 	KlusterPeerWait wait = kluster_begin_peer_wait();
 	bool is_granted = claim_once(&claim);
 
+	wait.fallback = QUIET_MILLISECONDS;
 	/* The others announce released locks only while they know of a waiting claim. */
 	if (!is_granted && waits)
 		kluster_wake(KLUSTER_ON_CLAIMS | KLUSTER_ON_ANNOUNCEMENT);

@@ -78,8 +78,12 @@ static bool
 has_questions(void)
 {
 	static bool found = false;
+	static int64 asked_at = 0;
 
-	found = found || kluster_metadata_has(KLUSTER_QUESTIONS);
+	if (found || kluster_age(asked_at) < RECHECK_MILLISECONDS)
+		return found;
+	found = kluster_metadata_has(KLUSTER_QUESTIONS);
+	asked_at = kluster_clock();
 	return found;
 }
 

@@ -5,6 +5,7 @@
 
 #include "utils/memutils.h"
 
+#include "base/wakeup.h"
 #include "cluster/lease/exchange.h"
 #include "cluster/lease/lease.h"
 #include "cluster/members/members.h"
@@ -77,6 +78,7 @@ expire(const Seen *lease)
 			its, lease->beat, its, its))) == 1)
 		ereport(LOG, (errmsg("the lease of compute node %u has run out: its advisory locks are released",
 							 lease->comp_id)));
+	kluster_wake(KLUSTER_ON_PEERS | KLUSTER_ON_ANNOUNCEMENT);
 }
 
 void

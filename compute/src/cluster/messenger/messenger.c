@@ -41,6 +41,9 @@
 /* In ms; between two renewals while sessions have advisory locks, which should outlast a failure for most of the lease. */
 #define HOLDING_MILLISECONDS 1000
 
+/* In ms; the most otherwise, because only a renewal notices that the metadata server has lost the lease. */
+#define RENEWAL_MILLISECONDS 3000
+
 /* In ms; between two runs of a step without a wake-up. */
 #define QUIET_MILLISECONDS 15000
 
@@ -161,8 +164,7 @@ keep_lease(void)
 	static Chore renewal = {kluster_renew_lease};
 	long pause = kluster_lease_seconds * 1000L / KLUSTER_RENEWALS_PER_LEASE;
 
-	if (kluster_has_advisory_holders())
-		pause = Min(pause, HOLDING_MILLISECONDS);
+	pause = Min(pause, kluster_has_advisory_holders() ? HOLDING_MILLISECONDS : RENEWAL_MILLISECONDS);
 	/* Also if the last renewal has failed, or was for another length. */
 	if (llabs(kluster_lease_seconds * 1000L - kluster_lease_left()) > pause)
 		(void) do_if_due(&renewal, kluster_lease_left() == 0 ? 0 : TICK_MILLISECONDS, 0);

@@ -25,7 +25,7 @@ typedef struct Column
 
 static const Column columns[] = {
 	{KLUSTER_ON_MEMBERS, true,
-	 "SELECT BIT_XOR(CRC32(CONCAT_WS(' ', comp_id, alone, excluded, fence, fenced_shard))) FROM kluster_members" OF_CLUSTER},
+	 "SELECT SUM(CRC32(CONCAT_WS(' ', comp_id, alone, excluded, fence, fenced_shard))) FROM kluster_members" OF_CLUSTER},
 	{KLUSTER_ON_LOG, true, NULL},
 	{KLUSTER_ON_STATISTICS, true,
 	 "SELECT SUM(counted) FROM kluster_table_counts" OF_CLUSTER " AND name_hash = 0"},

@@ -36,6 +36,10 @@
 #define RETRY_PAUSE 500
 #define PATIENCE 5000
 
+/* Each announcement costs every other node a few statements. So after a burst of them they keep this distance. */
+#define ANNOUNCEMENT_GAP (5 * KLUSTER_MILLISECOND)
+#define BURST 50
+
 extern PGDLLEXPORT void kluster_waker_main(Datum argument);
 
 /* All zero after a failure. */
@@ -46,6 +50,7 @@ static struct
 	int64 read_at;
 	long pause; /* from then until the next summary */
 	int64 announced_at;
+	int64 may_announce_at;
 } state;
 
 static KlusterConnection *sleeper = NULL;
@@ -65,14 +70,25 @@ interrupt_sleep(uint32 comp_id)
 							   kluster_cleanup_end());
 }
 
+/* In ms. */
+static long
+pause_until_announcement(void)
+{
+	if (!kluster_is_raised(KLUSTER_ON_ANNOUNCEMENT, state.announced_at))
+		return SUMMARY_PAUSE;
+	return (long) ((state.may_announce_at - kluster_clock()) / KLUSTER_MILLISECOND);
+}
+
 static void
 announce(void)
 {
 	const ListCell *cell;
 
-	if (!kluster_is_raised(KLUSTER_ON_ANNOUNCEMENT, state.announced_at))
+	if (pause_until_announcement() > 0)
 		return;
 	state.announced_at = kluster_clock();
+	state.may_announce_at =
+		Max(state.may_announce_at, state.announced_at - BURST * ANNOUNCEMENT_GAP) + ANNOUNCEMENT_GAP;
 	foreach(cell, kluster_summary_peers())
 		interrupt_sleep(lfirst_oid(cell));
 }
@@ -139,9 +155,9 @@ read_summary(void)
 	kluster_note_watched(state.read_at);
 	if (summary.has_mute_peer)
 		summary.topics |= KLUSTER_ON_PEERS;
-	/* A new member has missed the announcements so far. */
+	/* A new member has missed the announcements so far, and the locks of a deleted one are free. */
 	if ((summary.topics & KLUSTER_ON_MEMBERS) != 0)
-		summary.topics |= KLUSTER_ON_ANNOUNCEMENT;
+		summary.topics |= KLUSTER_ON_ANNOUNCEMENT | KLUSTER_ON_PEERS;
 	kluster_wake(is_first ? KLUSTER_ALL_TOPICS : summary.topics);
 	state.pause = summary.has_mute_peer ? Min(kluster_ddl_poll_interval, SUMMARY_PAUSE) : SUMMARY_PAUSE;
 	if (!state.is_asleep)
@@ -168,8 +184,8 @@ run_round(void)
 	}
 	if (kluster_age(state.read_at) >= state.pause)
 		read_summary();
-	left = state.pause - kluster_age(state.read_at);
-	if (left > 0 && sleeper->waits != 0 && !kluster_is_raised(KLUSTER_ON_ANNOUNCEMENT, state.announced_at))
+	left = Min(state.pause - kluster_age(state.read_at), pause_until_announcement());
+	if (left > 0 && sleeper->waits != 0)
 		kluster_await_socket(sleeper, left);
 	return true;
 }

@@ -15,6 +15,7 @@
 #include "definitions/log/ddl_store.h"
 #include "definitions/sequences/sequence_row.h"
 #include "remote/connection.h"
+#include "remote/connections/state.h"
 #include "remote/statements/contention.h"
 #include "remote/statements/metadata.h"
 #include "topology/topology.h"

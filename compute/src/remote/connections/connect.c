@@ -327,22 +327,13 @@ greet(KlusterConnection *connection)
 	connection->statement_room = (int) room;
 }
 
-/* In ms. A reader would take the metadata server for lost after its usual patience, and go on without the gate. */
-static long
-patience_for_quota(const KlusterConnection *connection)
-{
-	if (connection->patience > 0 && !INTERRUPTS_CAN_BE_PROCESSED())
-		return connection->patience;
-	return Max(kluster_failover_timeout, kluster_connect_timeout) * 1000L;
-}
-
 static void
 open_connection(KlusterConnection *connection)
 {
 	if (connection->mysql != NULL)
 		return;
 	if (connection->key.purpose == KLUSTER_METADATA)
-		kluster_take_share(&connection->share, patience_for_quota(connection));
+		kluster_note_opening(&connection->rest);
 	PG_TRY();
 	{
 		connect_now(connection);

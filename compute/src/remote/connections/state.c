@@ -16,6 +16,7 @@
 void (*kluster_before_exit)(void) = NULL;
 
 static HTAB *cache = NULL;
+static KlusterConnection *first_to_metadata = NULL;
 static bool has_used_metadata = false; /* in this transaction */
 
 static void
@@ -58,7 +59,9 @@ kluster_cached_connection(KlusterPurpose purpose, uint32 shard)
 	}
 	if (purpose == KLUSTER_METADATA)
 		has_used_metadata = true;
-	if (!kluster_end_rest(&connection->share))
+	if (purpose == KLUSTER_METADATA && shard == 0)
+		first_to_metadata = connection;
+	if (!kluster_end_rest(&connection->rest))
 		kluster_drop(connection);
 	return connection;
 }
@@ -109,7 +112,7 @@ kluster_free_rows(KlusterConnection *connection)
 void
 kluster_drop(KlusterConnection *connection)
 {
-	kluster_return_share(&connection->share);
+	kluster_note_closing(&connection->rest);
 	if (connection->wait_set != NULL)
 		FreeWaitEventSet(connection->wait_set);
 	connection->wait_set = NULL;
@@ -141,7 +144,7 @@ kluster_rest(KlusterConnection *connection)
 	if (connection->mysql == NULL || connection->in_reply || connection->has_user_locks ||
 		(connection->mysql->server_status & SERVER_STATUS_IN_TRANS) != 0)
 		return;
-	if (!kluster_begin_rest(&connection->share, mysql_get_socket(connection->mysql)))
+	if (!kluster_begin_rest(&connection->rest, mysql_get_socket(connection->mysql)))
 		kluster_drop(connection);
 }
 
@@ -155,6 +158,13 @@ rest_after_transaction(KlusterConnection *connection, void *argument)
 	if (connection->in_reply && connection->stream == NULL)
 		kluster_drop(connection);
 	kluster_rest(connection);
+}
+
+void
+kluster_rest_metadata(void)
+{
+	if (first_to_metadata != NULL)
+		kluster_rest(first_to_metadata);
 }
 
 void

@@ -10,7 +10,7 @@
 
 #include "base/compat.h"
 #include "remote/connection.h"
-#include "remote/connections/quota.h"
+#include "remote/connections/rest.h"
 
 typedef enum KlusterPurpose
 {
@@ -90,7 +90,7 @@ struct KlusterConnection
 	bool given_up;			 /* dropped because the server was replaced, and did not answer */
 
 	/* For the metadata server. */
-	KlusterShare share;
+	KlusterRest rest;
 	bool has_user_locks; /* until the end of the transaction */
 
 	/* The foreign keys of MySQL are off for KLUSTER_DATA, except for the texts of users and the tables that they have mapped. */
@@ -194,9 +194,12 @@ extern void kluster_drop(KlusterConnection *connection);
 
 /*
  * The caller has finished with a connection to the metadata server, and gets it anew for its next statement. Meanwhile it may be
- * closed (quota.h), unless it has a result, a transaction or user locks. Never fails.
+ * closed (rest.h), unless it has a result, a transaction or user locks. Never fails.
  */
 extern void kluster_rest(KlusterConnection *connection);
+
+/* The same for kluster_metadata_connection(). */
+extern void kluster_rest_metadata(void);
 
 /* The same for all of them, after a transaction has released its locks. */
 extern void kluster_rest_all(void);

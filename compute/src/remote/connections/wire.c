@@ -110,7 +110,7 @@ kluster_send_aside(KlusterConnection *connection, const char *text, TimestampTz 
 
 	KLUSTER_ASSERT(connection->mysql != NULL && connection->waits == 0);
 	/* If the timer was faster, the statement fails like on any lost connection. */
-	(void) kluster_end_rest(&connection->share);
+	(void) kluster_end_rest(&connection->rest);
 	kluster_assert_state(connection);
 
 	/*

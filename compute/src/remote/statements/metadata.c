@@ -91,12 +91,6 @@ kluster_value(KlusterConnection *connection, const char *sql)
 }
 
 void
-kluster_rest_metadata(void)
-{
-	kluster_rest(kluster_cached_connection(KLUSTER_METADATA, 0));
-}
-
-void
 kluster_keep_metadata_session(bool keeps)
 {
 	kluster_cached_connection(KLUSTER_METADATA, 0)->has_user_locks = keeps;

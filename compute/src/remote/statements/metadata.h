@@ -43,9 +43,6 @@ extern void kluster_wake_manager(void);
 /* Can this compute node use the table or view? An earlier manager has not created it, or has not granted it. */
 extern bool kluster_metadata_has(const char *name);
 
-/* For users of kluster_metadata_connection(): it may be closed now. The functions above do this themselves. */
-extern void kluster_rest_metadata(void);
-
 /* Call it with true before taking a user lock, and with false after releasing all. The end of the transaction does the latter. */
 extern void kluster_keep_metadata_session(bool keeps);
 

@@ -31,7 +31,7 @@
 /* The metadata server opens the gate of a backend that has been silent for this time. */
 #define SILENT_SECONDS 2
 
-/* Its time-out between two uses; longer than any rest (quota.h). */
+/* Its time-out between two uses; longer than any rest (rest.h). */
 #define IDLE_SECONDS 30
 
 /* In ms; shorter than a failover of the metadata server, whose new primary would not know the gate. */

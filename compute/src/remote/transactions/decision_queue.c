@@ -21,7 +21,7 @@
 #define SHARDS_ROOM 400
 
 /* In ms; a writer that needs longer may be stopped. Far less than the manager gives a prepared transaction. */
-#define PATIENCE_MILLISECONDS 1000
+#define PATIENCE_MILLISECONDS 3000
 
 typedef struct Place
 {

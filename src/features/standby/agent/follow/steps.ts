@@ -157,9 +157,9 @@ export class Steps {
       await commit.commit(changes, Math.floor(clocks.now() / 1e6), hasMetadata ? inMetadata : null);
       [this.#stored, this.#storedAt] = [shared, performance.now()];
       this.#transactions += parts.reduce((sum, { taken }) => sum + taken.committed.length, 0);
-      await definitions.announce(this.#tools.metadata);
     }
     this.#state = shared;
+    await definitions.announce(this.#tools.metadata);
   }
 
   #stateAfter(items: readonly Spooled[], time: number): SharedState {
