@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster } from './failover/bench-cluster.ts';
-import { inCrowd, limitServers, outage } from './fleet/crowded-failover.ts';
+import { lowerPriority, inCrowd, limitServers, outage } from './fleet/crowded-failover.ts';
 import { computeConnections, percentOfCore, statementsPerSecond } from './fleet/metadata-load.ts';
 import type { BenchOptions } from './options.ts';
 import { roundsOf, shown, type Result } from './page/result.ts';
@@ -14,10 +14,14 @@ import { withWorkspace } from './support/workspace.ts';
 /** What real clusters cost the manager and the metadata server, and whether they delay the failover of another one. */
 
 const computer = '127.0.24.151';
-const addresses = { manager: '127.0.24.150', machines: [computer, '127.0.24.152', '127.0.24.153'] };
+const ofVictim = [computer, '127.0.24.152', '127.0.24.153'];
+const ofOthers = ['127.0.24.154', '127.0.24.155'];
+const addresses = { manager: '127.0.24.150', machines: [...ofVictim, ...ofOthers] };
+const layout = { comps: '2', dbcfg: '1', storage_iplists: ofOthers, computer_iplists: ofOthers };
 const usual = { clusters: 10, sessions: 200, flooders: 100, seconds: 30, rounds: 5 };
 const quick = { clusters: 2, sessions: 10, flooders: 4, seconds: 3, rounds: 1 };
 const coresOfOthers = 0.05;
+const coresOfFlood = 0.1;
 
 type Size = typeof usual;
 
@@ -45,15 +49,14 @@ export function benchFleet(options: BenchOptions): Promise<Result> {
       failover: { fastPerHour: 1_000_000 },
     });
     const first = await createPlainCluster(installation, {
+      ...layout,
       shards: '2',
-      comps: '2',
-      dbcfg: '1',
       max_connections: '200',
     });
     const ofOne = await oneCluster(installation, first, size);
     const clusters = [first];
     while (clusters.length < size.clusters)
-      clusters.push(await createPlainCluster(installation, { shards: '1', comps: '2', dbcfg: '1' }));
+      clusters.push(await createPlainCluster(installation, { ...layout, shards: '1' }));
     await sleep(size.seconds * 1000);
     const idle = {
       [titles.cpu]: await percentOfCore(installation, size.seconds),
@@ -69,7 +72,7 @@ export function benchFleet(options: BenchOptions): Promise<Result> {
     });
     const victim = await BenchCluster.create(installation, {
       haMode: 'rbr',
-      storage: addresses.machines,
+      storage: ofVictim,
       computer,
     });
     const figures = {
@@ -87,7 +90,8 @@ export function benchFleet(options: BenchOptions): Promise<Result> {
       method:
         `${String(size.clusters)} clusters with two compute nodes each, ${String(size.sessions)} idle sessions, windows of ${String(size.seconds)} s. ` +
         `Failovers of a further cluster: median of ${roundsOf(size.rounds)}. Meanwhile the others back up without a pause, ` +
-        `${String(size.flooders)} sessions of one take advisory locks, and each of their servers has ${String(coresOfOthers)} cores.`,
+        `${String(size.flooders)} sessions of one take advisory locks, and their agents have the lowest priority. ` +
+        `Each of their servers has ${String(coresOfOthers)} cores, in the flooding cluster ${String(coresOfFlood)}.`,
       faults: lost === 0 ? [] : [`${String(lost)} acknowledged rows are lost`],
     };
   });
@@ -129,6 +133,9 @@ async function failovers(
   try {
     await withSessions(installation, { cluster: first, count: size.flooders }, async (flooders) => {
       await limitServers(installation, clusters, coresOfOthers);
+      await limitServers(installation, [first], coresOfFlood);
+      for (const agent of (await installation.processes()).slice(-ofOthers.length))
+        await lowerPriority(agent);
       for (let round = 0; round < size.rounds; round += 1) {
         await victim.untilWhole();
         const alone = await outage(victim, 2 * round);

@@ -1,3 +1,5 @@
+import { readdir } from 'node:fs/promises';
+import { constants, setPriority } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import type { BenchCluster } from '../failover/bench-cluster.ts';
@@ -81,4 +83,10 @@ export async function limitServers(
           cpu_cores: String(cores),
         });
   }
+}
+
+/** Of each thread. The programs that an agent starts for backups inherit it. */
+export async function lowerPriority(pid: number): Promise<void> {
+  for (const thread of await readdir(`/proc/${String(pid)}/task`))
+    setPriority(Number(thread), constants.priority.PRIORITY_LOW);
 }

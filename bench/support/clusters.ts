@@ -7,7 +7,7 @@ const application = { computer_user: 'shop', computer_password: 'An0ther-Secret'
 /** A cluster without replicas. Returns its id. */
 export async function createPlainCluster(
   installation: BenchInstallation,
-  paras: Readonly<Record<string, string>>,
+  paras: Readonly<Record<string, string | string[]>>,
 ): Promise<string> {
   const { job } = await installation.run('create_cluster', {
     ha_mode: 'no_rep',

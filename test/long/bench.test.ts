@@ -72,6 +72,23 @@ describe('npm run bench', { timeout: longestBenchMs }, () => {
     });
   });
 
+  it('fleet: counts statements and connections, and compares failovers', async () => {
+    expect(await benchFigures('fleet')).toMatchObject({
+      bench: 'fleet',
+      figures: {
+        'metadata statements a second: each idle compute node': positive,
+        'failover beside backups and a flood ÷ alone': positive,
+      },
+    });
+  });
+
+  it('tables: times the jobs, whose results have all rows', async () => {
+    expect(await benchFigures('tables')).toMatchObject({
+      bench: 'tables',
+      figures: { restore: positive, 'list for the console': positive },
+    });
+  });
+
   it('failover: measures the write outage during a switchover and a failover, without lost rows', async () => {
     const seen = { rounds: 1, p50: positive, max: positive, lost: 0 };
     const session = { ...seen, hung: 0, broken: 0 };

@@ -1,7 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { heardOn, outcomeOf, patiently, valueOf } from '../../support/clusters/cluster-messages.ts';
+import {
+  metadataProxy,
+  moveMetadata,
+  heardOn,
+  outcomeOf,
+  patiently,
+  valueOf,
+} from '../../support/clusters/cluster-messages.ts';
 import {
   connectsDuring,
   numberAt,
@@ -46,7 +53,48 @@ async function expectInStep(here: Client, there: Client): Promise<void> {
   expect(await outcomeOf(here.query('SELECT n FROM one'))).toBe('42703');
 }
 
+/** Those of the statements in docs/tasks/failures.md that work while the metadata server refuses connections. */
+async function workWithoutMetadata(): Promise<string[]> {
+  const session = await node.session();
+  await session.query(`CREATE TABLE IF NOT EXISTS left_part (n int) WITH (shard = 1);
+      CREATE TABLE IF NOT EXISTS right_part (n int) WITH (shard = 2); CREATE SEQUENCE IF NOT EXISTS held`);
+  await session.query("SELECT nextval('held') FROM generate_series(1, 20); SET kluster.failover_timeout = 1");
+  onTestFinished(() => moveMetadata(node, node.metadata));
+  await (await metadataProxy(node)).stop();
+  await sleep(1500);
+  const statements = {
+    'one shard': 'INSERT INTO left_part VALUES (1)',
+    query: 'TABLE left_part UNION TABLE right_part',
+    nextval: "SELECT nextval('held')",
+    'two shards': 'INSERT INTO left_part VALUES (2); INSERT INTO right_part VALUES (2)',
+    notify: 'NOTIFY news',
+    advisory: 'SELECT pg_advisory_xact_lock(9)',
+    lock: 'SELECT 1; LOCK left_part',
+    setval: "SELECT setval('held', 1)",
+    ddl: 'CREATE TABLE never (n int)',
+  };
+  const working: string[] = [];
+  for (const [name, statement] of Object.entries(statements)) {
+    const outcome = await outcomeOf(session.query(statement));
+    expect(outcome, name).toMatch(/^(done|08001|08006)$/);
+    if (outcome === 'done') working.push(name);
+  }
+  expect(await valueOf(session, 'SELECT max(n) FROM left_part')).toBe(1);
+  return working;
+}
+
 describe('one compute node', () => {
+  it('does much without the metadata server', async () => {
+    expect(await workWithoutMetadata()).toEqual([
+      'one shard',
+      'query',
+      'nextval',
+      'notify',
+      'advisory',
+      'lock',
+    ]);
+  });
+
   it('is quiet', () => expectQuiet(1));
 });
 
@@ -78,6 +126,12 @@ describe('two compute nodes', () => {
     await expectQuiet(2, withLocks);
     await holder.query('SELECT pg_advisory_unlock(1)');
     expect(new Set(await Promise.all(granted))).toEqual(new Set(['done']));
+  });
+
+  it('only read, and write to one shard, without the metadata server', async () => {
+    const there = await other.session();
+    await expect.poll(() => outcomeOf(there.query('TABLE one')), patiently).toBe('done');
+    expect(await workWithoutMetadata()).toEqual(['one shard', 'query']);
   });
 
   it('find a deadlock with a wait that has settled', async () => {
