@@ -16,6 +16,7 @@ import { CatalogProbe, type ProbedCluster, eventually } from '../../support/cata
 import { ProcessInstallation } from '../../support/installation-process.ts';
 import { scratchDirectory, storagePath } from '../../support/scratch.ts';
 
+/** At least 21: decisions and statistics of statements level off after seven minutes. */
 const minutes = Number(process.env['KLUSTER_TEST_MINUTES'] ?? 30);
 const sampleMs = 10_000;
 const keptSeconds = 60;
@@ -25,6 +26,10 @@ const mebibyte = 2 ** 20;
 const growing = [
   // A new standby, and a compute node whose snapshot fails, apply all of it.
   /^rows ddl_ops_log_/,
+  // Like the entry that has created it, the row of a dropped sequence stays.
+  /^rows kluster_all_shared_sequences/,
+  // Up to 5,000 texts.
+  /^rows kluster_all_statement_(?:texts|examples)/,
   // They are pruned once an hour.
   /^bytes storage\/.*\/logs/,
 ];
@@ -42,11 +47,11 @@ type Sample = Map<string, number>;
 async function sizesBelow(directory: string, name: string, sample: Sample): Promise<void> {
   for (const entry of (await unlessMissing(readdir(directory, { withFileTypes: true }))) ?? []) {
     const path = join(directory, entry.name);
-    // Deeper directories have changing names.
+    // Deeper directories, and those of images, have changing names.
     if (entry.isDirectory())
       await sizesBelow(
         path,
-        name.split('/').length < 5 && !/\d{6}T/.test(entry.name) ? `${name}/${entry.name}` : name,
+        name.split('/').length < 5 && !/^[\da-f-]{36}$/.test(entry.name) ? `${name}/${entry.name}` : name,
         sample,
       );
     else

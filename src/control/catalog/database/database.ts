@@ -13,7 +13,7 @@ import {
   type SqlSession,
   type TlsOf,
 } from '../../../base/engines/sql.ts';
-import { Bell } from '../../../base/system/bell.ts';
+import type { Bell } from '../../../base/system/bell.ts';
 import { noticingChanges, type Bells, newBells } from './changes.ts';
 import { isCommitted, markCommit } from './commit-marks.ts';
 import { ConnectionPool } from './connection-pool.ts';
