@@ -1,7 +1,13 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster } from './failover/bench-cluster.ts';
-import { lowerPriority, inCrowd, limitServers, outage } from './fleet/crowded-failover.ts';
+import {
+  removeAgentLimit,
+  withLimitedAgents,
+  inCrowd,
+  limitServers,
+  outage,
+} from './fleet/crowded-failover.ts';
 import { computeConnections, percentOfCore, statementsPerSecond } from './fleet/metadata-load.ts';
 import type { BenchOptions } from './options.ts';
 import { roundsOf, shown, type Result } from './page/result.ts';
@@ -22,6 +28,7 @@ const usual = { clusters: 10, sessions: 200, flooders: 100, seconds: 30, rounds:
 const quick = { clusters: 2, sessions: 10, flooders: 4, seconds: 3, rounds: 1 };
 const coresOfOthers = 0.05;
 const coresOfFlood = 0.1;
+const coresOfAgents = 0.3;
 
 type Size = typeof usual;
 
@@ -43,58 +50,62 @@ const targets: Targets = {
 
 export function benchFleet(options: BenchOptions): Promise<Result> {
   const size = options.quick ? quick : { ...usual, rounds: options.rounds ?? usual.rounds };
-  return withWorkspace(addresses.machines, async (directory) => {
-    const installation = await BenchInstallation.start(directory, {
-      ...addresses,
-      failover: { fastPerHour: 1_000_000 },
-    });
-    const first = await createPlainCluster(installation, {
-      ...layout,
-      shards: '2',
-      max_connections: '200',
-    });
-    const ofOne = await oneCluster(installation, first, size);
-    const clusters = [first];
-    while (clusters.length < size.clusters)
-      clusters.push(await createPlainCluster(installation, { ...layout, shards: '1' }));
-    await sleep(size.seconds * 1000);
-    const idle = {
-      [titles.cpu]: await percentOfCore(installation, size.seconds),
-      'all clusters idle: metadata statements a second of the manager': (
-        await statementsPerSecond(installation, size.seconds)
-      ).others,
-    };
-    console.error({ ...ofOne, ...idle });
-    await installation.run('create_backup_storage', {
-      name: 'bench',
-      stype: 'LOCAL',
-      path: join(directory, 'vault'),
-    });
-    const victim = await BenchCluster.create(installation, {
-      haMode: 'rbr',
-      storage: ofVictim,
-      computer,
-    });
-    const figures = {
-      ...ofOne,
-      ...idle,
-      ...(await failovers(installation, victim, { first, clusters }, size)),
-    };
-    const lost = await victim.lostSince();
-    report('fleet', figures, targets);
-    return {
-      table: [
-        ['what', 'measured'],
-        ...Object.entries(figures).map(([title, value]) => [title, shown(value)]),
-      ],
-      method:
-        `${String(size.clusters)} clusters with two compute nodes each, ${String(size.sessions)} idle sessions, windows of ${String(size.seconds)} s. ` +
-        `Failovers of a further cluster: median of ${roundsOf(size.rounds)}. Meanwhile the others back up without a pause, ` +
-        `${String(size.flooders)} sessions of one take advisory locks, and their agents have the lowest priority. ` +
-        `Each of their servers has ${String(coresOfOthers)} cores, in the flooding cluster ${String(coresOfFlood)}.`,
-      faults: lost === 0 ? [] : [`${String(lost)} acknowledged rows are lost`],
-    };
-  });
+  return withWorkspace(
+    addresses.machines,
+    async (directory) => {
+      const installation = await BenchInstallation.start(directory, {
+        ...addresses,
+        failover: { fastPerHour: 1_000_000 },
+      });
+      const first = await createPlainCluster(installation, {
+        ...layout,
+        shards: '2',
+        max_connections: '200',
+      });
+      const ofOne = await oneCluster(installation, first, size);
+      const clusters = [first];
+      while (clusters.length < size.clusters)
+        clusters.push(await createPlainCluster(installation, { ...layout, shards: '1' }));
+      await sleep(size.seconds * 1000);
+      const idle = {
+        [titles.cpu]: await percentOfCore(installation, size.seconds),
+        'all clusters idle: metadata statements a second of the manager': (
+          await statementsPerSecond(installation, size.seconds)
+        ).others,
+      };
+      console.error({ ...ofOne, ...idle });
+      await installation.run('create_backup_storage', {
+        name: 'bench',
+        stype: 'LOCAL',
+        path: join(directory, 'vault'),
+      });
+      const victim = await BenchCluster.create(installation, {
+        haMode: 'rbr',
+        storage: ofVictim,
+        computer,
+      });
+      const figures = {
+        ...ofOne,
+        ...idle,
+        ...(await failovers(installation, victim, { first, clusters }, size)),
+      };
+      const lost = await victim.lostSince();
+      report('fleet', figures, targets);
+      return {
+        table: [
+          ['what', 'measured'],
+          ...Object.entries(figures).map(([title, value]) => [title, shown(value)]),
+        ],
+        method:
+          `${String(size.clusters)} clusters with two compute nodes each, ${String(size.sessions)} idle sessions, windows of ${String(size.seconds)} s. ` +
+          `Failovers of a further cluster: median of ${roundsOf(size.rounds)}. Meanwhile the others back up without a pause, ` +
+          `${String(size.flooders)} sessions of one take advisory locks, and their agents share ${String(coresOfAgents)} cores. ` +
+          `Each of their servers has ${String(coresOfOthers)} cores, in the flooding cluster ${String(coresOfFlood)}.`,
+        faults: lost === 0 ? [] : [`${String(lost)} acknowledged rows are lost`],
+      };
+    },
+    removeAgentLimit,
+  );
 }
 
 async function oneCluster(installation: BenchInstallation, cluster: string, size: Size): Promise<Figures> {
@@ -134,15 +145,16 @@ async function failovers(
     await withSessions(installation, { cluster: first, count: size.flooders }, async (flooders) => {
       await limitServers(installation, clusters, coresOfOthers);
       await limitServers(installation, [first], coresOfFlood);
-      for (const agent of (await installation.processes()).slice(-ofOthers.length))
-        await lowerPriority(agent);
+      const agents = (await installation.processes()).slice(-ofOthers.length);
       for (let round = 0; round < size.rounds; round += 1) {
         await victim.untilWhole();
         const alone = await outage(victim, 2 * round);
         await victim.untilWhole();
         rounds.push({
           alone,
-          ...(await inCrowd({ installation, clusters, flooders }, () => outage(victim, 2 * round + 1))),
+          ...(await inCrowd({ installation, clusters, flooders }, () =>
+            withLimitedAgents(agents, coresOfAgents, () => outage(victim, 2 * round + 1)),
+          )),
         });
         console.error(rounds.at(-1));
       }

@@ -1,16 +1,16 @@
-import { readdir } from 'node:fs/promises';
-import { constants, setPriority } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import type { BenchCluster } from '../failover/bench-cluster.ts';
 import { ComputeTarget } from '../failover/targets.ts';
 import { Writer } from '../failover/writer.ts';
 import type { BenchInstallation } from '../support/installation.ts';
+import { detectCgroup } from '../../src/agent/cgroup/detect.ts';
+import { whenNotBusy } from '../../src/agent/cgroup/files.ts';
 
 const recoveryDeadlineMs = 60_000;
 const rowsOfRound = 100_000;
 /** In ms; the load runs for this time before the fault. */
-const warmMs = 2000;
+const warmMs = 5000;
 
 /** In ms; how long a client of the compute node cannot write after `kill -9` of the primary. */
 export async function outage(cluster: BenchCluster, round: number): Promise<number> {
@@ -85,8 +85,24 @@ export async function limitServers(
   }
 }
 
-/** Of each thread. The programs that an agent starts for backups inherit it. */
-export async function lowerPriority(pid: number): Promise<void> {
-  for (const thread of await readdir(`/proc/${String(pid)}/task`))
-    setPriority(Number(thread), constants.priority.PRIORITY_LOW);
+const agentGroup = `bench-agents-${String(process.pid)}`;
+
+/** One limit for these agents together, and for the programs that they start for backups. */
+export async function withLimitedAgents<T>(
+  agents: readonly number[],
+  cores: number,
+  work: () => Promise<T>,
+): Promise<T> {
+  const cgroup = detectCgroup();
+  if (cgroup === null) throw new Error('this benchmark needs a writable cpu controller of cgroups');
+  for (const pid of agents) cgroup.join(agentGroup, pid);
+  cgroup.setLimit(agentGroup, { cores, mode: 'quota' });
+  try {
+    return await work();
+  } finally {
+    cgroup.setLimit(agentGroup, null);
+  }
 }
+
+/** After the agents have ended. */
+export const removeAgentLimit = (): Promise<void> => whenNotBusy(() => detectCgroup()?.remove(agentGroup));
