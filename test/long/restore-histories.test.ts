@@ -93,6 +93,14 @@ async function expectRestored({ cluster, time, rows }: Moment, shards: number): 
 const backUp = (cluster: string): Promise<JobJson> =>
   installation.done('manual_backup_cluster', { cluster_id: cluster, urgent: '1' });
 
+async function nodeOf(shard: string, state: string) {
+  const [row] = await probe.rows(
+    'SELECT hostaddr, port FROM shard_nodes WHERE shard_id = ? AND member_state = ?',
+    [shard, state],
+  );
+  return { hostaddr: String(row?.['hostaddr']), port: String(row?.['port']) };
+}
+
 async function untilCutover(job: number): Promise<void> {
   await eventually(async () => {
     expect((await installation.client.job(job)).notes.join()).toContain('when set_cutover says so');
@@ -174,13 +182,7 @@ test('a cancelled split, a split and an added shard after the last backup', asyn
 test('repairs run while a move waits for its cutover, and logs of rebuilt nodes can be restored', async () => {
   const cluster = await filledCluster(2, { ha_mode: 'rbr', nodes: '3' });
   const [first = '', second = ''] = await shardsOf(cluster);
-  const nodeOf = async (state: string) => {
-    const [row] = await probe.rows(
-      'SELECT hostaddr, port FROM shard_nodes WHERE shard_id = ? AND member_state = ?',
-      [first, state],
-    );
-    return { hostaddr: String(row?.['hostaddr']), port: String(row?.['port']) };
-  };
+
   await backUp(cluster);
   const move = await installation.submit('expand_cluster', {
     cluster_id: cluster,
@@ -211,15 +213,15 @@ test('repairs run while a move waits for its cutover, and logs of rebuilt nodes 
   const shard = { cluster_id: cluster, shard_id: first };
   await installation.done('rebuild_node', {
     ...shard,
-    rb_nodes: [{ ...(await nodeOf('replica')), need_backup: '0' }],
+    rb_nodes: [{ ...(await nodeOf(first, 'replica')), need_backup: '0' }],
     allow_pull_from_master: '1',
   });
   await write(cluster);
-  const { hostaddr, port } = await nodeOf('source');
+  const { hostaddr, port } = await nodeOf(first, 'source');
   await installation.done('manual_switch', { ...shard, master_hostaddr: `${hostaddr}_${port}` });
   await write(cluster);
   await installation.done('control_instance', {
-    ...(await nodeOf('replica')),
+    ...(await nodeOf(first, 'replica')),
     machine_type: 'storage',
     control: 'restart',
   });
@@ -228,6 +230,77 @@ test('repairs run while a move waits for its cutover, and logs of rebuilt nodes 
   await installation.client.cancel(queued);
   await cutOver(cluster, move);
   await expectRestored(await write(cluster), 2);
+  await installation.done('delete_cluster', { cluster_id: cluster });
+});
+
+test('backups, switchovers and rebuilds run while a move copies files, and every time can be restored', async () => {
+  const cluster = await filledCluster(2, { ha_mode: 'rbr', nodes: '3' });
+  const [first = '', second = ''] = await shardsOf(cluster);
+
+  await query(
+    cluster,
+    `CREATE TABLE large (id int PRIMARY KEY, v text) WITH (shard = ${first})`,
+    "INSERT INTO large SELECT i, repeat('x', 2000) FROM generate_series(1, 35000) i",
+    'ALTER TABLE large ADD more int',
+  );
+  await backUp(cluster);
+  const move = await installation.submit('expand_cluster', {
+    cluster_id: cluster,
+    src_shard_id: first,
+    dst_shard_id: second,
+    table_list: 'postgres.public.t,postgres.public.large',
+    pv_limit: '1',
+  });
+  const expectCopying = async (): Promise<void> => {
+    const { steps } = await installation.client.job(move);
+    expect(steps.find(({ state }) => state === 'running')?.title).toBe('copy the files of the tables');
+  };
+
+  await eventually(expectCopying, waitMs);
+  await write(cluster);
+  // A new series, in which the move must store its image.
+  await installation.done('update_backup_encrypt', {
+    cluster_id: cluster,
+    enable_backup_encrypt: '1',
+    backup_encrypt_key: 'a key of enough characters',
+  });
+  await write(cluster);
+  // An image of the replica that sends the files would fail, and be repeated.
+  expect((await backUp(cluster)).steps.filter(({ attempt }) => attempt > 1)).toEqual([]);
+  const copying = await write(cluster);
+  const repairs = [
+    await installation.done('rebuild_node', {
+      cluster_id: cluster,
+      shard_id: second,
+      rb_nodes: [{ ...(await nodeOf(second, 'replica')), need_backup: '0' }],
+      allow_pull_from_master: '1',
+    }),
+  ];
+  await write(cluster);
+  for (const shard of [second, first]) {
+    const { hostaddr, port } = await nodeOf(shard, 'source');
+    repairs.push(
+      await installation.done('manual_switch', {
+        cluster_id: cluster,
+        shard_id: shard,
+        master_hostaddr: `${hostaddr}_${port}`,
+      }),
+    );
+  }
+  const repaired = await write(cluster);
+  const { status, error, steps, notes } = await installation.ended(move);
+
+  expect({ status, error }).toEqual({ status: 'done', error: null });
+  expect(notes.join()).toMatch(/large is rebuilt first.*begins again after a repair/);
+  const endOf = (step: string): string => steps.find(({ path }) => path.endsWith(step))?.ended_at ?? '';
+  expect(repairs.filter(({ ended_at: at }) => at === null || at > endOf('/copy'))).toEqual([]);
+  const moved = await write(cluster);
+  await expectHealthy(installation.client);
+  await installation.done('verify_backup', { cluster_id: cluster });
+
+  // The logs lead from the backup without the files through their import.
+  const imported = { ...repaired, time: endOf('/import') };
+  for (const moment of [copying, imported, moved]) await expectRestored(moment, 2);
   await installation.done('delete_cluster', { cluster_id: cluster });
 });
 

@@ -1,4 +1,4 @@
-import { linkedSignal, withDeadline } from '../../base/core/abort.ts';
+import { withDeadline } from '../../base/core/abort.ts';
 import { KlusterError, errorText } from '../../base/core/errors/kluster-error.ts';
 import { pause, within } from '../../base/core/timing.ts';
 import type { EngineInstance } from '../../base/engines/engine.ts';
@@ -10,6 +10,8 @@ import { endsInOrder } from './shut-down.ts';
 import { restoreTemporary, type OwnedDirectories } from './instance-directories.ts';
 import { fileSize, logSince, errorLines } from './log-tail.ts';
 import { assertPortsFree } from '../../base/system/ports.ts';
+import { reportingFileWork, whileWorking } from '../../base/system/file-work.ts';
+import { onProgress } from '../../base/core/progress.ts';
 
 /** Binding to this address shows whether a port is free on all addresses. */
 const everyAddress = '0.0.0.0';
@@ -39,6 +41,7 @@ export class EngineRun {
   readonly #logStart: number;
   readonly #watching = new AbortController();
   #isReady = false;
+  #advances = 0;
   #exit: ProcessExit | null = null;
 
   private constructor(input: RunInput, process: EngineProcess, start: { logStart: number; first: boolean }) {
@@ -49,9 +52,12 @@ export class EngineRun {
       this.#exit = exit;
       this.#watching.abort();
     });
+    onProgress(this.#watching.signal, () => {
+      this.#advances += 1;
+    });
     this.ready = this.#untilReady(start.first);
     // Prevents an unhandled rejection; waiting callers still get the error.
-    this.ready.catch(() => undefined);
+    reportingFileWork(this.#watched(this.#watching.signal), this.ready).catch(() => undefined);
   }
 
   /**
@@ -88,25 +94,26 @@ export class EngineRun {
     return this.#isReady;
   }
 
-  /** @throws KlusterError instance_start_failed, or the reason of the signal */
+  /** See `InstanceView`. */
+  get work(): { readonly advances?: number } {
+    return this.#advances === 0 ? {} : { advances: this.#advances };
+  }
+
+  #watched(signal: AbortSignal) {
+    return { identity: this.process.identity, logFile: this.#input.engine.logFile, signal };
+  }
+
+  /**
+   * @param ms without progress: the recovery of a large server may take hours
+   * @throws KlusterError instance_start_failed, or the reason of the signal
+   */
   async readyWithin(ms: number, signal: AbortSignal): Promise<void> {
     const { name, engine } = this.#input;
-    const enough = linkedSignal(signal);
-    const late = pause(ms, enough.signal).then(() => {
-      signal.throwIfAborted();
-      if (enough.signal.aborted) return;
-      throw new KlusterError(
-        'instance_start_failed',
-        `${name} is still starting after ${String(ms)} ms; see ${engine.logFile}`,
-      );
-    });
-    try {
-      await Promise.race([this.ready, late]);
-    } finally {
-      enough.release();
-      enough.abort(new Error('the request was cancelled'));
-      await late.catch(() => undefined);
-    }
+    if (this.#isReady || (await whileWorking(ms, this.#watched(signal), this.ready)) !== 'late') return;
+    throw new KlusterError(
+      'instance_start_failed',
+      `${name} is still starting, and has shown no progress for ${String(ms)} ms; see ${engine.logFile}`,
+    );
   }
 
   async #untilReady(first: boolean): Promise<void> {
@@ -120,6 +127,7 @@ export class EngineRun {
     }
     if (first) await withDeadline(bootstrapMs, signal, async (bounded) => engine.bootstrap?.(bounded));
     this.#isReady = true;
+    this.#advances = 0;
   }
 
   /** Null if the engine accepts sessions, otherwise its error. */
@@ -145,14 +153,18 @@ export class EngineRun {
   }
 
   /**
-   * Shuts down the process. Kills it if a shutdown is not safe or takes longer than `patienceMs`.
+   * Shuts down the process. Kills it if a shutdown is not safe or makes no progress for `patienceMs`.
    * @throws KlusterError agent_refused when the process survives SIGKILL
    */
   async end(mode: 'fast' | 'immediate', patienceMs: number): Promise<ProcessExit> {
     if (mode === 'fast' && (await endsInOrder(this.#input.engine))) {
       this.process.signal(this.#input.engine.stopSignal);
-      const exit = await this.#exitWithin(patienceMs);
-      if (exit !== null) return exit;
+      const { signal } = new AbortController();
+      onProgress(signal, () => {
+        this.#advances += 1;
+      });
+      const exit = await whileWorking(patienceMs, this.#watched(signal), this.process.exited);
+      if (exit !== 'late') return exit;
     }
     this.process.kill();
     const exit = await this.#exitWithin(killMs);

@@ -26,9 +26,9 @@ import { RecordKeeper } from './record-keeper.ts';
 import { RestartTimer } from './restart-timer.ts';
 import { VitalSigns } from './vital-signs.ts';
 
-/** In ms; a shutdown that takes longer is replaced by a kill. The engines recover from this. */
+/** In ms; a shutdown without progress for this time is replaced by a kill. The engines recover from this. */
 const orderlyStopMs = 90_000;
-/** In ms; how long a call waits for an engine to be ready. The engine's recovery may continue after this. */
+/** In ms; how long a call waits for a start without progress. The engine's recovery may continue after this. */
 const readyWaitMs = 150_000;
 const rememberedOperations = 32;
 
@@ -84,6 +84,7 @@ export class Instance {
       pid: this.#run?.process.pid ?? null,
       warnings: [...this.#warnings.values()],
       ...this.#signs.view,
+      ...this.#run?.work,
     };
   }
 
@@ -447,8 +448,7 @@ export class Instance {
     this.#stopping = true;
     this.#changed();
     try {
-      const exit = await run.end(mode, orderlyStopMs);
-      this.#ended(run, exit);
+      this.#ended(run, await run.end(mode, orderlyStopMs));
       await this.#afterEnd;
     } finally {
       this.#stopping = false;

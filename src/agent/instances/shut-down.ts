@@ -18,6 +18,7 @@ import { engineProcesses } from './engine-owner.ts';
 import { Engines } from './engines.ts';
 import { pinOf } from './instance-version.ts';
 import { removeDirectories } from './instance-directories.ts';
+import { whileWorking } from '../../base/system/file-work.ts';
 
 export interface ShutDownOptions {
   /** State directory of an agent that has ended or will end soon. */
@@ -35,6 +36,7 @@ export interface ShutDownReport {
 }
 
 const lockWaitMs = 20_000;
+/** In ms without progress. */
 const orderlyMs = 90_000;
 const killMs = 15_000;
 
@@ -104,7 +106,8 @@ async function endProcesses({ record, engine, processes }: Found, inOrder: boole
     const process = EngineProcess.adopt(identity);
     try {
       if (inOrder) process.signal(engine.stopSignal);
-      if (inOrder && (await endsWithin(process, orderlyMs))) continue;
+      const watched = { identity, logFile: engine.logFile, signal: new AbortController().signal };
+      if (inOrder && (await whileWorking(orderlyMs, watched, process.exited)) !== 'late') continue;
       process.kill();
       if (await endsWithin(process, killMs)) continue;
       throw new KlusterError(

@@ -15,6 +15,7 @@ import { pause } from '../../base/core/timing.ts';
 import { replaceFile } from '../../base/system/replace-file.ts';
 import type { Instances } from '../instances/instances.ts';
 import type { Listener, OperationContext, OperationKind } from './operation.ts';
+import { onProgress, trackProgress } from '../../base/core/progress.ts';
 
 const Stored = Type.Object({
   key: Type.String(),
@@ -45,6 +46,8 @@ type Stored = Static<typeof Stored>;
 interface Known {
   stored: Stored;
   progress: OperationProgress | null;
+  /** Shared by the operations of a subject, because they wait for each other. */
+  advances: { count: number };
   listener: Listener | null;
   readonly abort: AbortController;
   running: Promise<void>;
@@ -77,6 +80,7 @@ export class Operations {
   readonly #options: OperationsOptions;
   readonly #known = new Map<string, Known>();
   readonly #turns = new Map<string, SerialQueue>();
+  readonly #advances = new WeakMap<SerialQueue, Known['advances']>();
   readonly #cleanUps = new Set<Promise<void>>();
   #closing = false;
 
@@ -186,6 +190,13 @@ export class Operations {
       await cleaning;
     };
     const turns = this.#turnsFor(operation.stored);
+    if (turns !== null) {
+      operation.advances = this.#advances.get(turns) ?? operation.advances;
+      this.#advances.set(turns, operation.advances);
+    }
+    onProgress(operation.abort.signal, () => {
+      operation.advances.count += 1;
+    });
     await (turns === null ? work() : turns.take(work));
   }
 
@@ -223,6 +234,7 @@ export class Operations {
   #contextOf(operation: Known): OperationContext {
     const { instances, secret, directory } = this.#options;
     const { key, notes = null } = operation.stored;
+    const reached = trackProgress(operation.abort.signal);
     return {
       key,
       signal: operation.abort.signal,
@@ -231,6 +243,7 @@ export class Operations {
       notes: notes as Json,
       report: (progress) => {
         operation.progress = progress;
+        reached(progress.done);
       },
       stateDirectory: dirname(directory),
       listen: (listener) => {
@@ -324,6 +337,7 @@ const hasLeftovers = ({ state, needsCleanUp }: Stored): boolean => state !== 'do
 const known = (stored: Stored): Known => ({
   stored,
   progress: null,
+  advances: { count: 0 },
   listener: null,
   // Reading a backup opens many objects at the same time.
   abort: sharedAbort(),
@@ -331,7 +345,7 @@ const known = (stored: Stored): Known => ({
   ended: sharedAbort(),
 });
 
-function view({ stored, progress }: Known): OperationView {
+function view({ stored, progress, advances }: Known): OperationView {
   const { key, kind, state, result, error } = stored;
-  return { key, kind, state, progress, result: result as Json, error };
+  return { key, kind, state, progress, advances: advances.count, result: result as Json, error };
 }

@@ -5,6 +5,7 @@ import type { Json } from '../core/json.ts';
 import { fixedDelay, retry } from '../core/retry.ts';
 import { doubledDelayMs, sleep } from '../core/timing.ts';
 import type { AgentClient, CallOptions } from './agent.ts';
+import { trackProgress } from '../core/progress.ts';
 
 /** Runs operations: an agent, or the manager for its own metadata server. */
 export type OperationHost = Pick<
@@ -36,7 +37,9 @@ export async function runOperation(
   signal: AbortSignal,
 ): Promise<Json> {
   let view = await host.beginOperation(key, { kind, request }, { signal });
+  const reached = trackProgress(signal);
   for (let looks = 1; view.state === 'running'; looks += 1) {
+    reached(view.advances ?? view.progress?.done ?? 0);
     if (view.progress !== null) onProgress?.(view.progress);
     const waitMs = doubledDelayMs(polling, looks);
     const nextAt = performance.now() + waitMs;

@@ -27,10 +27,9 @@ import type {
   Strays,
 } from '../core/agent-protocol.ts';
 import { DefinitionSnapshot, snapshotDeadlineMs } from '../core/definition-snapshot.ts';
-import type { ErrorName } from '../core/errors/catalogue.ts';
-import { errorText, isErrorName, KlusterError } from '../core/errors/kluster-error.ts';
+import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
 import type { InstanceId } from '../core/ids.ts';
-import { isJsonObject, type Json, type JsonObject } from '../core/json.ts';
+import type { Json, JsonObject } from '../core/json.ts';
 import { colonAddress, type AgentPlace, type CpuLimit, type HostPort } from '../core/model.ts';
 import { seal, unseal, type ExchangedPurpose } from '../core/trust/seal.ts';
 import type { MachineIdentity, SignedCertificate } from '../core/trust/server-certificates.ts';
@@ -40,6 +39,8 @@ import { certificateMs, engineMs, exporterMs, fileMs, logReadingMs, quickMs } fr
 import { readEvents } from './agent-events.ts';
 import { withReport } from './call-text.ts';
 import type { FileContent, FileRequest, MachineFile } from '../core/diagnostics/machine-files.ts';
+import { whileInstanceWorks } from './patient-call.ts';
+import { agentRefusal } from './agent-refusal.ts';
 
 export interface ReportedAgentOptions extends AgentClientOptions {
   /** Takes a line about each change on the machine. */
@@ -64,6 +65,8 @@ interface Call {
   readonly path: string;
   readonly body?: unknown;
   readonly deadlineMs: number;
+  /** The instance whose progress extends the deadline, unless the caller has set one. */
+  readonly awaits?: InstanceId;
 }
 
 const instancePath = (id: InstanceId, verb = ''): string => `/v1/instances/${encodeURIComponent(id)}${verb}`;
@@ -155,7 +158,7 @@ export class AgentClient {
 
   async start(id: InstanceId, options?: CallOptions): Promise<InstanceView> {
     const path = instancePath(id, '/start');
-    return this.#call({ method: 'POST', path, body: {}, deadlineMs: engineMs }, options);
+    return this.#call({ method: 'POST', path, body: {}, deadlineMs: engineMs, awaits: id }, options);
   }
 
   /** Starts a stopped instance on another port, which it keeps. */
@@ -167,7 +170,7 @@ export class AgentClient {
   async stop(id: InstanceId, mode: StopRequest['mode'], options?: CallOptions): Promise<InstanceView> {
     const body: StopRequest = { mode };
     const path = instancePath(id, '/stop');
-    return this.#call({ method: 'POST', path, body, deadlineMs: engineMs }, options);
+    return this.#call({ method: 'POST', path, body, deadlineMs: engineMs, awaits: id }, options);
   }
 
   /** Restarts the instance once per key. */
@@ -182,7 +185,16 @@ export class AgentClient {
 
   async #restart(id: InstanceId, body: RestartRequest, options?: CallOptions): Promise<InstanceView> {
     const path = instancePath(id, '/restart');
-    return this.#call({ method: 'POST', path, body, deadlineMs: 2 * engineMs }, options);
+    return this.#call(
+      {
+        method: 'POST',
+        path,
+        body,
+        deadlineMs: 2 * engineMs,
+        ...(body.mode !== 'immediate' && { awaits: id }),
+      },
+      options,
+    );
   }
 
   /** Deletes all data of the instance and creates it again from the template, once per key. */
@@ -260,7 +272,10 @@ export class AgentClient {
 
   /** Replaces the size with which the instance starts. A server that is down although it should run is started. */
   async setSize(id: InstanceId, body: InstanceSize, options?: CallOptions): Promise<void> {
-    await this.#call({ method: 'PUT', path: instancePath(id, '/size'), body, deadlineMs: engineMs }, options);
+    await this.#call(
+      { method: 'PUT', path: instancePath(id, '/size'), body, deadlineMs: engineMs, awaits: id },
+      options,
+    );
   }
 
   /** Lets the clients of a pooler wait before their next transactions, or go on. */
@@ -405,7 +420,7 @@ export class AgentClient {
         const said = await text(stream).catch((error: unknown) => {
           throw this.#failure(call, error);
         });
-        throw this.#refusal(stream.statusCode ?? 0, said);
+        throw agentRefusal(this.address, stream.statusCode ?? 0, said);
       }
       clearTimeout(timer);
       yield* readEvents(stream, this.address, signal);
@@ -427,19 +442,29 @@ export class AgentClient {
 
   async #read<Reply>(call: Call, options: CallOptions, parse: (body: Buffer) => Reply): Promise<Reply> {
     const deadlineMs = options.deadlineMs ?? call.deadlineMs;
-    return withDeadline(deadlineMs, options.signal, async (signal) => {
+    const send = async (signal: AbortSignal): Promise<Reply> => {
       const answer = await this.#open(call, signal);
       const failed = (error: unknown): never => {
         throw this.#failure(call, error);
       };
       const body = await buffer(answer).catch(failed);
-      if (answer.statusCode !== 200) throw this.#refusal(answer.statusCode ?? 0, body.toString());
+      if (answer.statusCode !== 200)
+        throw agentRefusal(this.address, answer.statusCode ?? 0, body.toString());
       try {
         return parse(body);
       } catch (error) {
         return failed(error);
       }
-    }).catch((error: unknown) => {
+    };
+    const id = options.deadlineMs === undefined ? call.awaits : undefined;
+    const reply =
+      id === undefined
+        ? withDeadline(deadlineMs, options.signal, send)
+        : whileInstanceWorks(
+            { signal: options.signal, deadlineMs, view: (signal) => this.instance(id, { signal }) },
+            send,
+          );
+    return reply.catch((error: unknown) => {
       throw isDeadlineError(error) ? this.#failure(call, error) : error;
     });
   }
@@ -472,31 +497,6 @@ export class AgentClient {
   #failure(call: Call, error: unknown): KlusterError {
     return this.#unreachable(`${call.method} ${call.path}: ${errorText(error)}`);
   }
-
-  #refusal(status: number, body: string): KlusterError {
-    const said = refusalOf(body);
-    if (said === null) {
-      return new KlusterError(
-        'agent_refused',
-        `The agent at ${this.address} answered HTTP ${String(status)}: ${body}`,
-      );
-    }
-    return new KlusterError(said.kind, `Agent ${this.address}: ${said.message}`);
-  }
-}
-
-function refusalOf(text: string): { readonly kind: ErrorName; readonly message: string } | null {
-  let reply: Json;
-  try {
-    reply = JSON.parse(text) as Json;
-  } catch (error) {
-    if (error instanceof SyntaxError) return null;
-    throw error;
-  }
-  const error = isJsonObject(reply) ? reply['error'] : undefined;
-  if (!isJsonObject(error)) return null;
-  const { kind, message } = error;
-  return isErrorName(kind) && typeof message === 'string' ? { kind, message } : null;
 }
 
 interface ManagersSecret {

@@ -177,6 +177,8 @@ export interface InstanceView {
   readonly lastExit: { readonly at: string; readonly reason: string } | null;
   /** Key of the last request that has created its data again. */
   readonly remadeBy: string | null;
+  /** Only during a long start or shutdown. Grows while the server reads or writes its files. */
+  readonly advances?: number;
   readonly labels: Readonly<Record<string, string>>;
   /** The requested limit. If the kernel does not apply it, there is a warning. Null: no limit. */
   readonly cpuLimit: CpuLimit | null;
@@ -259,6 +261,8 @@ export interface OperationView {
   readonly state: 'running' | 'done' | 'failed';
   /** Null until the progress is known. */
   readonly progress: OperationProgress | null;
+  /** Grows while the operation makes progress, or one that it waits for. Agents of earlier versions do not say. */
+  readonly advances?: number;
   /** The result of a finished operation. */
   readonly result: Json;
   /** The error of a failed operation; the same request starts it again. */

@@ -1,4 +1,5 @@
 import { KlusterError } from './errors/kluster-error.ts';
+import { progressAt } from './progress.ts';
 
 /**
  * Calls `act` once when the signal is aborted, or at once if it is already. The returned function removes the
@@ -57,7 +58,7 @@ const pollMs = 50;
 
 /**
  * Repeats `check` until it returns true. Other results are texts for the error. Throws step_deadline after
- * `deadlineMs`, and stops at once if the signal is aborted.
+ * `deadlineMs` without progress of the work that has this signal, and stops at once if the signal is aborted.
  */
 export async function until(
   signal: AbortSignal,
@@ -65,11 +66,11 @@ export async function until(
   goal: string,
   check: () => Promise<true | string>,
 ): Promise<void> {
-  const deadline = performance.now() + deadlineMs;
+  const begun = performance.now();
   for (;;) {
     const progress = await check();
     if (progress === true) return;
-    if (performance.now() >= deadline) {
+    if (performance.now() >= Math.max(begun, progressAt(signal)) + deadlineMs) {
       throw new KlusterError(
         'step_deadline',
         `waited ${String(Math.round(deadlineMs / 1000))} s for ${goal}: ${progress}`,

@@ -1,6 +1,6 @@
 import { whenAborted } from '../core/timing.ts';
 
-interface Bounds {
+export interface Bounds {
   readonly signal: AbortSignal;
   readonly milliseconds: number;
   /** Stops the work, at the deadline or when the signal is aborted. */

@@ -64,7 +64,7 @@ export interface SqlAddress {
 }
 
 export interface StatementOptions {
-  /** In ms; replaces the default of the connection. */
+  /** In ms; replaces the default of the connection. An hour or more is a time without progress (`long-statement.ts`). */
   readonly timeoutMs?: number;
 }
 
@@ -89,6 +89,12 @@ export interface SqlSession {
   /** Runs a statement that cannot be prepared. Names in it must go through `quoteIdentifier`. */
   query(text: string, options?: StatementOptions): Promise<readonly SqlRow[]>;
 }
+
+/** Runs `work` in a new session. Aborting closes the session. */
+export type OnServer = <T>(signal: AbortSignal, work: (session: SqlSession) => Promise<T>) => Promise<T>;
+
+/** For a statement that reads the definitions or the files of all tables. */
+export const overAllTables = { timeoutMs: 600_000 } as const;
 
 export const defaultConnectTimeoutMs = 2000;
 /** For long work, which must not fail because a server is busy for a moment. */

@@ -4,6 +4,7 @@ import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
 import { hidden } from '../core/user-values.ts';
 import type { EngineUser } from './engine-user.ts';
 import { asUser, cleanEnvironment, type ProgramCommand } from './run-program.ts';
+import { reportProgress } from '../core/progress.ts';
 
 export interface PipedProgram {
   readonly command: ProgramCommand;
@@ -53,6 +54,7 @@ export async function pipePrograms({ from, to, user, change }: Piping, signal: A
           },
           stdin,
         );
+  if (change === undefined) stdout.on('data', () => reportProgress(signal));
   // A program that ends early reports the reason itself.
   const [, complaints] = await Promise.all([ends[0], ends[1], passing.catch(() => undefined)]);
   return complaints;

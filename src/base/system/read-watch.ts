@@ -26,9 +26,12 @@ export class ReadWatch {
 
 /** proc_pid_io(5). `rchar` lacks asynchronous reads, and `read_bytes` lacks reads from the cache. */
 async function readCounters(pid: number): Promise<string | null> {
+  return (await readIoCounters(pid))?.match(/^(rchar|read_bytes): \d+$/gm)?.join(' ') ?? null;
+}
+
+export async function readIoCounters(pid: number): Promise<string | null> {
   try {
-    const text = await readFile(`/proc/${String(pid)}/io`, 'utf8');
-    return text.match(/^(rchar|read_bytes): \d+$/gm)?.join(' ') ?? null;
+    return await readFile(`/proc/${String(pid)}/io`, 'utf8');
   } catch (error) {
     // The process has ended, the kernel has no such counters, or a container forbids reading them.
     if (hasCode(error, 'ENOENT', 'ESRCH', 'EACCES', 'EPERM')) return null;

@@ -2,6 +2,8 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { KlusterError } from '../core/errors/kluster-error.ts';
 import type { EngineUser } from './engine-user.ts';
+import { reportingFileWork } from './file-work.ts';
+import { childIdentity } from './process-identity.ts';
 
 const run = promisify(execFile);
 
@@ -13,6 +15,8 @@ interface ProgramRun {
   readonly cwd: string;
   readonly signal: AbortSignal;
   readonly deadlineMs: number;
+  /** True: its reading and writing count as progress. */
+  readonly reportsProgress?: boolean;
   /** Standard input of the program. Default: empty. */
   readonly input?: string;
 }
@@ -48,7 +52,10 @@ export async function runProgram(what: string, program: ProgramRun): Promise<str
     });
     // A program that ends before it has read its input reports the reason itself.
     running.child.stdin?.on('error', () => undefined).end(program.input ?? '');
-    return (await running).stdout;
+    const { pid } = running.child;
+    if (pid === undefined || program.reportsProgress !== true) return (await running).stdout;
+    return (await reportingFileWork({ identity: childIdentity(pid), signal: program.signal }, running))
+      .stdout;
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     const output = 'stderr' in error ? String(error.stderr).trim().slice(-shownOutput) : error.message;

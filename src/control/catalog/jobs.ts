@@ -302,24 +302,19 @@ export async function usersJobsUnderLock(sql: Sql, jobType: string, lock: string
 }
 
 /**
- * Whether a repair that needs the lock would wait, or is under way already. A move lets repairs run while it waits for its
- * cutover, also before the jobs that wait for the move. So does an update in its steps that wait.
+ * Whether a rebuild is under way already, or a running job may have caused the fault. A move stops no node, and neither does an
+ * update in its steps that wait. Other waiting jobs do not count, because a repair passes them.
  */
 export async function isLockedForRepairs(sql: Sql, lock: string): Promise<boolean> {
   const jobs = await sql.rows(
-    `SELECT job.phase <> 'queued' OR job.job_type = 'rebuild_node' AS goes_first,
-            EXISTS (SELECT 1 FROM kluster_job_steps AS step WHERE step.job_id = job.job_id
-                       AND (step.path = 'move_tables/switch' OR step.path LIKE 'update_cluster%/wait%')
-                       AND step.state = 'running') AS is_switching
-       FROM kluster_job_locks AS held JOIN kluster_jobs AS job ON job.job_id = held.job_id WHERE held.lock_name = ?`,
+    `SELECT job.job_id FROM kluster_job_locks AS held JOIN kluster_jobs AS job ON job.job_id = held.job_id
+      WHERE held.lock_name = ? AND (job.phase <> 'queued' OR job.job_type = 'rebuild_node')
+        AND NOT EXISTS (SELECT 1 FROM kluster_job_steps AS step WHERE step.job_id = job.job_id AND step.state = 'running'
+                           AND (step.path LIKE 'move_tables/%' OR step.path LIKE 'update_cluster%/wait%'))`,
     [lock],
-    (row) => ({
-      goesFirst: numberOf(row, 'goes_first') === 1,
-      isSwitching: numberOf(row, 'is_switching') === 1,
-    }),
+    parseJobId,
   );
-  if (!jobs.some(({ isSwitching }) => isSwitching)) return (await jobsUnderLock(sql, lock)).length > 0;
-  return jobs.some(({ goesFirst, isSwitching }) => goesFirst && !isSwitching);
+  return jobs.length > 0;
 }
 
 /** Durations in ms of the last successful jobs of this type. */

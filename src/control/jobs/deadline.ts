@@ -1,6 +1,7 @@
 import { errorText, KlusterError } from '../../base/core/errors/kluster-error.ts';
 import { sharedAbort } from '../../base/core/shared-abort.ts';
 import { whenAborted } from '../../base/core/timing.ts';
+import { onProgress } from '../../base/core/progress.ts';
 
 /** In ms; time for a step to stop after its abort. Then the engine continues without it. */
 const defaultNoticeMs = 10_000;
@@ -8,9 +9,11 @@ const defaultNoticeMs = 10_000;
 export interface Bounded<T> {
   /** Name of the work for error messages, e.g. `step "start storage node 10.0.0.1:57001"`. */
   readonly what: string;
+  /** Begins again whenever the run reports progress. */
   readonly deadlineMs: number;
   readonly signal: AbortSignal;
   readonly noticeMs?: number;
+  readonly onProgress?: () => void;
   run(signal: AbortSignal): Promise<T>;
 }
 
@@ -24,8 +27,18 @@ export async function runBounded<T>(bounded: Bounded<T>): Promise<T> {
   signal.throwIfAborted();
   const scope = sharedAbort();
   const stopListening = whenAborted(signal, () => scope.abort(signal.reason));
-  const expired = new KlusterError('step_deadline', `${what} did not end within ${String(deadlineMs)} ms`);
-  const deadline = setTimeout(() => scope.abort(expired), deadlineMs);
+  let expired: KlusterError | undefined;
+  const expireAs = (fault: string): NodeJS.Timeout =>
+    setTimeout(() => {
+      expired = new KlusterError('step_deadline', `${what} ${fault} ${String(deadlineMs)} ms`);
+      scope.abort(expired);
+    }, deadlineMs);
+  let deadline = expireAs('did not end within');
+  onProgress(scope.signal, () => {
+    clearTimeout(deadline);
+    deadline = expireAs('has made no progress for');
+    bounded.onProgress?.();
+  });
   let notice: NodeJS.Timeout | undefined;
   const leftBehind = new Promise<never>((_resolve, reject) => {
     whenAborted(scope.signal, () => {
@@ -40,8 +53,11 @@ export async function runBounded<T>(bounded: Bounded<T>): Promise<T> {
       scope.abort(error);
       throw error;
     }
-    throw scope.signal.reason === expired ? withLastWords(expired, error) : scope.signal.reason;
+    throw expired !== undefined && scope.signal.reason === expired
+      ? withLastWords(expired, error)
+      : scope.signal.reason;
   } finally {
+    onProgress(scope.signal, () => undefined);
     clearTimeout(deadline);
     clearTimeout(notice);
     stopListening();

@@ -66,7 +66,7 @@ export interface JobSubmission {
 
 /** A job that the manager starts by itself. */
 export function ownJob(jobType: string, paras: Json): JobSubmission {
-  return { jobType, paras, request: { job_type: jobType, paras }, userName: 'internal_user' };
+  return { jobType, paras, request: { job_type: jobType, paras }, userName: ownUser };
 }
 
 export interface JobQuery {
@@ -95,3 +95,6 @@ export interface JobEventBase {
   readonly at: Date | string;
   readonly type: string;
 }
+
+/** Of the jobs that Kluster submits itself. Consoles hide them. */
+export const ownUser = 'internal_user';

@@ -31,6 +31,8 @@ import { repeat } from './repeat.ts';
 import { forwardOnlyRetry, startRetry } from './retry.ts';
 import { Scheduler } from './scheduler.ts';
 import { submitJob, submittedEvent } from './submission.ts';
+import { whileWatching } from '../../base/core/abort.ts';
+import { reportProgress } from '../../base/core/progress.ts';
 
 export interface JobEngineOptions<Services> {
   /** Must be open, and this manager must lead, before `start`. */
@@ -44,7 +46,7 @@ export interface JobEngineOptions<Services> {
   /** The installation's secret; encrypts the parameters of jobs. */
   readonly secret: string;
   readonly logger: Logger;
-  /** Maximum number of parallel jobs; default 32. */
+  /** Number of places for routine jobs; default 32. */
   readonly concurrency?: number;
   /** Called after each stored change of a job. */
   readonly onChange?: (change: JobChange) => void;
@@ -273,6 +275,16 @@ export class JobEngine<Services> implements JobDirectory {
       if (feed === undefined) await sleep(adoptionMs, signal);
       else if (this.#viewInMemory(id) === view) await feed.changed(signal);
     }
+  }
+
+  /** Like `waitFor`, for a step. The job runs in the place of the step's job, and the wait counts as progress while it is under way. */
+  async waitForChild(id: JobId, signal: AbortSignal): Promise<JobView> {
+    const look = (): void => {
+      this.#scheduler.hurry(id);
+      if (this.#scheduler.isUnderWay(id)) reportProgress(signal);
+    };
+    look();
+    return await whileWatching({ signal, everyMs: adoptionMs, look }, () => this.waitFor(id, signal));
   }
 
   #requireLeadership(): void {

@@ -13,9 +13,10 @@ import { planJson, walkBackward, walkForward } from './plan-walk.ts';
 import { repeat } from './repeat.ts';
 import { defaultRetry } from './retry.ts';
 import { StepRunner, undoable, type RunningJob } from './step-runner.ts';
+import { noSharing } from './lock-queue.ts';
 
-/** In ms, for one attempt of `prepare`. */
-const prepareDeadlineMs = 60_000;
+/** In ms, for one attempt of `prepare`, which may read the sizes of all tables. */
+const prepareDeadlineMs = 300_000;
 
 /** In ms; how soon an undo notices the end of the repairs that its job has allowed. */
 const repairsPollMs = 200;
@@ -190,7 +191,8 @@ export class JobRun<Services> {
       await recorder.save();
       this.#fault('undo:after-store');
     }
-    while (this.#job.allowRepairs(false).length > 0) await sleep(repairsPollMs, this.#environment.stopping);
+    while (this.#job.share(noSharing).repairs.length > 0)
+      await sleep(repairsPollMs, this.#environment.stopping);
     if (state.prepared !== undefined) await this.#undoSteps(state.prepared);
     const left = [...state.steps].filter((step) => step.state === 'undo_failed');
     if (left.length === 0) return error;

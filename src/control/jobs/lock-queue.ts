@@ -1,5 +1,6 @@
 import type { JobId } from '../../base/core/ids.ts';
 import { isBackupLock } from '../../base/core/backups/lock.ts';
+import { isDeepStrictEqual } from 'node:util';
 
 /** A lock that a job waits for, and the job that must release it first. */
 export interface Waiting {
@@ -7,12 +8,37 @@ export interface Waiting {
   readonly job: JobId;
 }
 
+/** Which jobs may start although they need the locks of a running job. */
+export interface Sharing {
+  readonly repairs: boolean;
+  /** Not the repairs of this shard, nor those that name no shard. */
+  readonly exceptShard?: number;
+  readonly backups: boolean;
+}
+
+export const noSharing: Sharing = { repairs: false, backups: false };
+
+/** The jobs that run under the locks of another one. */
+export interface Guests {
+  readonly repairs: readonly JobId[];
+  /** Those that could not start with the present sharing. */
+  readonly unwanted: readonly JobId[];
+  /** How many repairs have ended so far. */
+  readonly endedRepairs: number;
+}
+
 interface Entry {
   readonly locks: readonly string[];
-  readonly isRepair: boolean;
+  /** Null for other jobs. */
+  readonly repair: { readonly shard: number | null } | null;
   begun: boolean;
-  /** Whether it only waits now, and lets repairs use its locks. */
-  allowsRepairs: boolean;
+  sharing: Sharing;
+  endedRepairs: number;
+}
+
+function admits({ sharing: { repairs, exceptShard, backups } }: Entry, { repair, locks }: Entry): boolean {
+  if (repair === null) return backups && locks.every(isBackupLock);
+  return repairs && (exceptShard === undefined || (repair.shard !== null && repair.shard !== exceptShard));
 }
 
 /**
@@ -20,17 +46,18 @@ interface Entry {
  * started or has a smaller id. A job takes all its locks together before it starts, so there are no
  * deadlocks, and no job waits for ever. This is the in-memory copy of `kluster_job_locks`.
  *
- * Two exceptions. While a job waits for the lock of a backup, later jobs may take its other locks first. Otherwise they
- * would all wait for the backup. And while a job allows repairs, these and backups may start, also before the jobs that
- * wait for it.
+ * Three exceptions:
+ * - A repair passes the waiting jobs that are no repairs.
+ * - While a job waits for the lock of a backup, later jobs may take its other locks. Otherwise they would all wait for the backup.
+ * - A running job can share its locks with repairs and backups. These then also pass the jobs that wait for it.
  */
 export class LockQueue {
   readonly #entries = new Map<JobId, Entry>();
   readonly #jobsByLock = new Map<string, Set<JobId>>();
 
-  add(job: JobId, locks: readonly string[], begun: boolean, isRepair = false): void {
+  add(job: JobId, locks: readonly string[], begun: boolean, repair: Entry['repair'] = null): void {
     if (this.#entries.has(job)) throw new Error(`job ${String(job)} is in the lock queue already`);
-    this.#entries.set(job, { locks, isRepair, begun, allowsRepairs: false });
+    this.#entries.set(job, { locks, repair, begun, sharing: noSharing, endedRepairs: 0 });
     for (const lock of locks) {
       const jobs = this.#jobsByLock.get(lock);
       if (jobs === undefined) this.#jobsByLock.set(lock, new Set([job]));
@@ -39,17 +66,24 @@ export class LockQueue {
   }
 
   begin(job: JobId): void {
-    const entry = this.#entries.get(job);
-    if (entry === undefined) throw new Error(`job ${String(job)} is not in the lock queue`);
-    entry.begun = true;
+    this.#entry(job).begun = true;
   }
 
   /** @returns whether this is a change */
-  allowRepairs(job: JobId, isAllowed: boolean): boolean {
+  share(job: JobId, sharing: Sharing): boolean {
     const entry = this.#entries.get(job);
-    if (entry === undefined || entry.allowsRepairs === isAllowed) return false;
-    entry.allowsRepairs = isAllowed;
+    if (entry === undefined || isDeepStrictEqual(entry.sharing, sharing)) return false;
+    entry.sharing = sharing;
     return true;
+  }
+
+  guests(job: JobId): Guests {
+    const running = this.neighbours(job, { begun: true });
+    return {
+      repairs: running.filter((other) => this.#entry(other).repair !== null),
+      unwanted: running.filter((other) => !admits(this.#entry(job), this.#entry(other))),
+      endedRepairs: this.#entries.get(job)?.endedRepairs ?? 0,
+    };
   }
 
   /** The other jobs with a common lock that have started, or those that have not; smallest id first. */
@@ -67,6 +101,9 @@ export class LockQueue {
    */
   remove(job: JobId): readonly JobId[] {
     const neighbours = this.neighbours(job, { begun: false });
+    const entry = this.#entries.get(job);
+    if (entry?.begun === true && entry.repair !== null)
+      for (const host of this.neighbours(job, { begun: true })) this.#entry(host).endedRepairs += 1;
     for (const lock of this.#entries.get(job)?.locks ?? []) {
       const jobs = this.#jobsByLock.get(lock);
       jobs?.delete(job);
@@ -90,23 +127,29 @@ export class LockQueue {
   }
 
   #firstBefore(job: JobId, lock: string): JobId | undefined {
-    let first: JobId | undefined;
-    const all = [...(this.#jobsByLock.get(lock) ?? [])];
-    const mayPass = (one: JobId): boolean => this.#mayPass(one);
-    const allows = (one: JobId): boolean => this.#entries.get(one)?.allowsRepairs === true;
-    for (const other of mayPass(job) && all.some(allows) ? all.filter(mayPass) : all) {
-      if (other === job) continue;
-      if (this.#entries.get(other)?.begun === true) return other;
-      if (other > job || (first !== undefined && other > first)) continue;
-      if (isBackupLock(lock) || !this.#waitsForBackup(other)) first = other;
-    }
-    return first;
+    const own = this.#entry(job);
+    const others = [...(this.#jobsByLock.get(lock) ?? [])].filter((other) => other !== job);
+    const holders = others.filter((other) => this.#entry(other).begun);
+    const refusing = (entry: Entry): JobId | undefined =>
+      holders.find((holder) => !admits(this.#entry(holder), entry));
+    const goesFirst = (other: JobId): boolean => {
+      const entry = this.#entry(other);
+      if (entry.begun || refusing(entry) !== undefined) return false;
+      return own.repair === null ? isBackupLock(lock) || !this.#waitsForBackup(other) : entry.repair !== null;
+    };
+    return (
+      refusing(own) ??
+      others
+        .filter((other) => other < job)
+        .sort((one, other) => one - other)
+        .find(goesFirst)
+    );
   }
 
-  /** Whether the job may start while another one allows repairs. */
-  #mayPass(job: JobId): boolean {
+  #entry(job: JobId): Entry {
     const entry = this.#entries.get(job);
-    return entry !== undefined && (entry.isRepair || entry.locks.every(isBackupLock));
+    if (entry === undefined) throw new Error(`job ${String(job)} is not in the lock queue`);
+    return entry;
   }
 
   #waitsForBackup(job: JobId): boolean {

@@ -113,10 +113,13 @@ export interface Mission<
    */
   readonly preparesUnder?: string;
   /**
-   * True if the job changes only nodes, in ways that a move of tables survives. It may then run while a job with the same
-   * locks only waits: see `StepContext.allowRepairs`.
+   * Absent: the job waits for one of the places (`places.ts`).
+   * - `background`: regular work, which gets only some of them.
+   * - `urgent`: it needs no place, because applications wait for it.
+   * - `repair`: urgent, and it changes only nodes, in ways that a move of tables survives. It passes waiting jobs, and may run
+   *   under the locks of another job: see `StepContext.share`.
    */
-  readonly isRepair?: true;
+  readonly priority?: 'background' | 'urgent' | 'repair';
   readonly touches: Touched;
   /** Absent if a restore or a promotion in the middle of such a job has nothing to clean up. */
   readonly leftovers?: Leftovers<Services>;

@@ -1,6 +1,7 @@
 import type Type from 'typebox';
 import type { JobId } from '../../base/core/ids.ts';
 import type { Json } from '../../base/core/json.ts';
+import type { Guests, Sharing } from './lock-queue.ts';
 
 /**
  * The steps of a job, as a tree. The tree depends only on the parameters and on the stored result of
@@ -22,7 +23,7 @@ export interface Step<Services, Output extends Json = Json> {
   readonly title: string;
   /** Share of the progress bar; default 1. */
   readonly weight?: number;
-  /** For one attempt of `run` or `undo`. */
+  /** For one attempt of `run` or `undo`. It begins again with each progress: see `src/base/core/progress.ts`. */
   readonly deadlineMs: number;
   readonly retry?: RetryPolicy;
   run(context: StepContext<Services>): Promise<Output>;
@@ -86,12 +87,13 @@ export interface StepContext<Services> {
   /** Adds a note to the job, e.g. a warning that its result shows. */
   note(text: string): Promise<void>;
   /**
-   * For a step that only waits, maybe for hours: sets whether repairs and backups may start although they need the locks of
-   * this job. The end of the attempt forbids them again.
-   * @returns the repairs that are running. The step must wait for their end before it changes anything
+   * For a step that may take hours: sets which jobs may start although they need the locks of this job. The end of the attempt
+   * forbids them again. Those that run go on, so the step must wait for their end before it does what they would disturb.
    */
-  readonly allowRepairs: (isAllowed: boolean) => readonly JobId[];
-  /** Reports the progress of this step. */
+  readonly share: (sharing: Sharing) => Guests;
+  /** Whether Kluster has submitted the job itself. */
+  readonly isOwnJob: boolean;
+  /** Shows what this step does. Another `done`, or a smaller lag than ever before, counts as progress. */
   readonly work: (work: StepWork) => void;
   /** Output of a finished step of this job, checked against the schema. Throws if there is none. */
   outputOf<Schema extends Type.TSchema>(path: string, schema: Schema): Type.Static<Schema>;

@@ -80,7 +80,8 @@ function contextOf<Services>({
       throw new KlusterError('internal', `a preview has no step ${path} whose output could be read`);
     },
     faultPoint: () => undefined,
-    allowRepairs: () => [],
+    share: () => ({ repairs: [], unwanted: [], endedRepairs: 0 }),
+    isOwnJob: false,
     work: () => undefined,
   };
 }

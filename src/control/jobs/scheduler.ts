@@ -9,14 +9,15 @@ import type { JobEvent } from './job-event.ts';
 import { JobRecorder } from './job-recorder.ts';
 import { cancelledError, jobErrorOf, JobRun } from './job-run.ts';
 import { JobState } from './job-state.ts';
-import { LockQueue } from './lock-queue.ts';
+import { LockQueue, type Guests, type Sharing } from './lock-queue.ts';
 import { memoOf } from './memo.ts';
 import type { AnyMission, AnyParas, JobView } from './mission.ts';
 import type { MissionRegistry } from './mission-registry.ts';
 import { maskerOf, secretValues } from './secrets.ts';
+import { Places, type Claim } from './places.ts';
 
 /** An unfinished job of this manager. */
-interface ActiveJob<Services> {
+interface ActiveJob<Services> extends Claim {
   readonly state: JobState;
   readonly feed: EventFeed<JobEvent>;
   readonly recorder: JobRecorder;
@@ -29,7 +30,7 @@ interface ActiveJob<Services> {
 interface SchedulerOptions<Services> {
   readonly environment: JobEnvironment<Services>;
   readonly missions: MissionRegistry<Services>;
-  /** Maximum number of parallel jobs. */
+  /** Number of places for routine jobs. */
   readonly concurrency: number;
   /** Called after the end of a job is stored. */
   onEnded(view: JobView): void;
@@ -41,11 +42,15 @@ export class Scheduler<Services> {
   readonly #jobs = new Map<JobId, ActiveJob<Services>>();
   readonly #locks = new LockQueue();
   /** Jobs that have their locks and wait for a place. */
-  readonly #ready: JobId[] = [];
-  #running = 0;
+  readonly #ready = new Set<JobId>();
+  /** Jobs that have not started and need no place. */
+  readonly #urgent = new Set<JobId>();
+  readonly #running = new Set<JobId>();
+  readonly #places: Places;
 
   constructor(options: SchedulerOptions<Services>) {
     this.#options = options;
+    this.#places = new Places(options.concurrency);
   }
 
   /** The stored state of an unfinished job; otherwise undefined. */
@@ -62,15 +67,31 @@ export class Scheduler<Services> {
   }
 
   /**
-   * Takes over unfinished jobs and starts them if possible. Jobs that an earlier leader had started come
-   * first.
+   * Takes over unfinished jobs and starts them if possible. Jobs that an earlier leader had started go
+   * on at once, because they hold their locks.
    */
   adopt(jobs: readonly StoredJob[]): void {
     const added = jobs.filter(({ id }) => !this.#jobs.has(id)).map((job) => this.#add(job));
-    const begun = added.filter(({ state }) => state.phase !== 'queued');
-    this.#ready.push(...begun.map(({ state }) => state.id));
-    for (const { state } of added) if (state.phase === 'queued') this.#consider(state.id);
+    for (const job of added) {
+      if (job.state.phase === 'queued') this.#consider(job.id);
+      else if (!this.#options.environment.stopping.aborted) this.#begin(job);
+    }
     this.#pump();
+  }
+
+  /** The job needs no place of its own, because a running job waits for it. */
+  hurry(id: JobId): void {
+    if (this.#jobs.get(id)?.state.phase !== 'queued' || this.#urgent.has(id)) return;
+    this.#urgent.add(id);
+    this.#pump();
+  }
+
+  /** Whether the job runs, or waits only for jobs that do. Their steps have deadlines, so it will end. */
+  isUnderWay(id: JobId): boolean {
+    return [...this.#withBlockers([id])].every((one) => {
+      const job = this.#jobs.get(one);
+      return job?.mission !== undefined && (job.task === undefined || this.#running.has(one));
+    });
   }
 
   /**
@@ -115,28 +136,49 @@ export class Scheduler<Services> {
     const mission = missions.find(state.jobType);
     const memo = () => memoOf(state.view, mission, environment.logger);
     const recorder = new JobRecorder(environment, { state, feed, memo });
-    const active = { state, feed, recorder, mission, run: undefined, task: undefined };
+    const claim = {
+      id: job.id,
+      clusters: job.clusters ?? [],
+      isBackground: mission?.priority === 'background',
+    };
+    const active = { ...claim, state, feed, recorder, mission, run: undefined, task: undefined };
     this.#jobs.set(state.id, active);
-    this.#locks.add(state.id, state.locks, state.phase !== 'queued', mission?.isRepair === true);
+    const shard = Number(state.view.paras['shard_id']);
+    const repair = mission?.priority === 'repair' ? { shard: shard > 0 ? shard : null } : null;
+    this.#locks.add(state.id, state.locks, state.phase !== 'queued', repair);
+    if (repair !== null || mission?.priority === 'urgent') this.#urgent.add(state.id);
     return active;
   }
 
   #consider(id: JobId): void {
     const waiting = this.#locks.waitingFor(id);
     this.#jobs.get(id)?.recorder.showWaiting(waiting);
-    if (waiting.length === 0) this.#ready.push(id);
+    if (waiting.length === 0) this.#ready.add(id);
+    else this.#ready.delete(id);
   }
 
   #pump(): void {
-    const { environment, concurrency } = this.#options;
-    while (this.#running < concurrency && !environment.stopping.aborted) {
-      const id = this.#ready.shift();
-      if (id === undefined) return;
-      const job = this.#jobs.get(id);
-      const isStartable = job !== undefined && job.task === undefined && job.state.phase !== 'ended';
-      // A job with a smaller id may have arrived meanwhile; then this job is considered again after its end.
-      if (isStartable && this.#locks.waitingFor(id).length === 0) this.#begin(job);
+    while (!this.#options.environment.stopping.aborted) {
+      const job = this.#next();
+      if (job === undefined) return;
+      // A repair or an older job may have arrived meanwhile; then this job is considered again after its end.
+      this.#consider(job.id);
+      if (this.#ready.delete(job.id) && job.state.phase !== 'ended') this.#begin(job);
     }
+  }
+
+  #next(): ActiveJob<Services> | undefined {
+    // A job whose lock an urgent one waits for must not wait for a place either.
+    const urgent = [...this.#withBlockers(this.#urgent)].find((id) => this.#ready.has(id));
+    if (urgent !== undefined) return this.#jobs.get(urgent);
+    return this.#places.next([...this.#ready].flatMap((id) => this.#jobs.get(id) ?? []));
+  }
+
+  /** These jobs, and all whose locks they wait for, also indirectly. */
+  #withBlockers(jobs: Iterable<JobId>): ReadonlySet<JobId> {
+    const all = new Set(jobs);
+    for (const id of all) for (const { job } of this.#locks.waitingFor(id)) all.add(job);
+    return all;
   }
 
   #begin(job: ActiveJob<Services>): void {
@@ -151,7 +193,8 @@ export class Scheduler<Services> {
       return;
     }
     this.#locks.begin(state.id);
-    this.#running += 1;
+    this.#running.add(job.id);
+    if (!this.#urgent.delete(job.id)) this.#places.take(job);
     job.task = this.#runToEnd(job, mission);
   }
 
@@ -161,8 +204,8 @@ export class Scheduler<Services> {
     try {
       const paras = this.#openParas(state);
       const mask = maskerOf(secretValues(mission.paras, paras as JsonObject));
-      const allowRepairs = (isAllowed: boolean) => this.#allowRepairs(state.id, isAllowed);
-      job.run = new JobRun(environment, mission, paras, { state, recorder, mask, allowRepairs });
+      const share = (sharing: Sharing) => this.#share(state.id, sharing);
+      job.run = new JobRun(environment, mission, paras, { state, recorder, mask, share });
       await job.run.toEnd();
       this.#finish(job);
       environment.faultPoint(`${state.jobType}:end:after-store`);
@@ -176,19 +219,18 @@ export class Scheduler<Services> {
           'job stopped by an internal error; it continues after the next start',
         );
     } finally {
-      this.#running -= 1;
+      this.#running.delete(job.id);
+      this.#places.release(job.id);
       this.#pump();
     }
   }
 
-  #allowRepairs(id: JobId, isAllowed: boolean): readonly JobId[] {
-    if (this.#locks.allowRepairs(id, isAllowed)) {
+  #share(id: JobId, sharing: Sharing): Guests {
+    if (this.#locks.share(id, sharing)) {
       for (const waiting of this.#locks.neighbours(id, { begun: false })) this.#consider(waiting);
       this.#pump();
     }
-    return this.#locks
-      .neighbours(id, { begun: true })
-      .filter((other) => this.#jobs.get(other)?.mission?.isRepair === true);
+    return this.#locks.guests(id);
   }
 
   #openParas({ sealedParas }: JobState): AnyParas {
@@ -199,6 +241,8 @@ export class Scheduler<Services> {
     if (!this.#jobs.has(state.id)) return;
     this.#options.onEnded(recorder.view);
     this.#jobs.delete(state.id);
+    this.#ready.delete(state.id);
+    this.#urgent.delete(state.id);
     recorder.close();
     feed.close();
     for (const neighbour of this.#locks.remove(state.id)) this.#consider(neighbour);

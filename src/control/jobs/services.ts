@@ -143,8 +143,17 @@ export interface ManagersAuthority {
 export interface JobRunner {
   submit(submission: JobSubmission): Promise<JobId>;
   waitFor(id: JobId, signal: AbortSignal): Promise<JobView>;
+  waitForChild(id: JobId, signal: AbortSignal): Promise<JobView>;
   cancel(id: JobId): Promise<void>;
 }
+
+/** For services that are made before the engine that uses them. */
+export const lateRunner = (engine: () => JobRunner): JobRunner => ({
+  submit: (submission) => engine().submit(submission),
+  waitFor: (id, signal) => engine().waitFor(id, signal),
+  waitForChild: (id, signal) => engine().waitForChild(id, signal),
+  cancel: (id) => engine().cancel(id),
+});
 
 /** The only metadata server. This manager does the work that agents do for shards. */
 export interface MetadataHost {

@@ -12,13 +12,16 @@ import type { RetryPolicy, StepContext } from './plan.ts';
 import { plainJson } from './plain-json.ts';
 import { repeat } from './repeat.ts';
 import { defaultRetry, undoRetry } from './retry.ts';
+import { trackProgress } from '../../base/core/progress.ts';
+import { noSharing } from './lock-queue.ts';
+import { ownUser } from './directory.ts';
 
 export interface RunningJob {
   readonly state: JobState;
   readonly recorder: JobRecorder;
   /** Masks the job's secrets in a text. */
   readonly mask: (text: string) => string;
-  readonly allowRepairs: StepContext<unknown>['allowRepairs'];
+  readonly share: StepContext<unknown>['share'];
 }
 
 /** Adds the step's title to the message of an error; keeps its code and violations. */
@@ -31,10 +34,14 @@ function errorOfStep(title: string, thrown: unknown): KlusterError {
 /** States of a step that may have left changes: it was started and is not undone. */
 export const undoable: ReadonlySet<StepState> = new Set(['running', 'done', 'failed', 'undoing'] as const);
 
+/** In ms. The doctor takes a job for stuck if its log has no line for longer. */
+const progressLineMs = 3_600_000;
+
 /** Runs and undoes single steps of one job, and stores the results. */
 export class StepRunner<Services> {
   readonly #environment: JobEnvironment<Services>;
   readonly #job: RunningJob;
+  #loggedAt = performance.now();
 
   constructor(environment: JobEnvironment<Services>, job: RunningJob) {
     this.#environment = environment;
@@ -44,6 +51,8 @@ export class StepRunner<Services> {
   /** Also used for `prepare`, which runs like a step but is not part of the plan. */
   context(path: string, attempt: number, signal: AbortSignal): StepContext<Services> {
     const { state, recorder, mask } = this.#job;
+    const reached = trackProgress(signal);
+    let leastLagMs = Infinity;
     return {
       jobId: state.id,
       services: this.#environment.servicesFor((hostaddr, text) => {
@@ -57,8 +66,13 @@ export class StepRunner<Services> {
         await recorder.save();
       },
       // An attempt that was given up may still run.
-      allowRepairs: (isAllowed) => this.#job.allowRepairs(isAllowed && !signal.aborted),
-      work: (work) => state.stepWorks(path, work),
+      share: (sharing) => this.#job.share(signal.aborted ? noSharing : sharing),
+      isOwnJob: recorder.view.userName === ownUser,
+      work: (work) => {
+        leastLagMs = Math.min(leastLagMs, work.lagMs ?? Infinity);
+        reached([work.done, leastLagMs].join());
+        state.stepWorks(path, work);
+      },
       outputOf: (from, schema) => this.#outputOf(from, schema),
       faultPoint: (place) => this.#fault(path, place),
     };
@@ -79,8 +93,9 @@ export class StepRunner<Services> {
         what: `step ${JSON.stringify(step.title)}`,
         deadlineMs: step.deadlineMs,
         signal,
+        onProgress: () => this.#logProgress(path),
         run: (scope) => step.run(this.context(path, number, scope)),
-      }).finally(() => this.#job.allowRepairs(false));
+      }).finally(() => this.#job.share(noSharing));
       this.#fault(path, 'after-run');
       return plainJson(output, `output of step ${path}`);
     };
@@ -132,6 +147,13 @@ export class StepRunner<Services> {
     }
     await recorder.save();
     this.#fault(path, 'undo-after-store');
+  }
+
+  #logProgress(path: string): void {
+    if (performance.now() - this.#loggedAt < progressLineMs) return;
+    this.#loggedAt = performance.now();
+    if (this.#job.state.addLine(path, 'manager', 'the step is still under way'))
+      this.#job.recorder.saveSoon();
   }
 
   #policy(own: RetryPolicy | undefined): RetryPolicy {

@@ -21,7 +21,7 @@ import type { EventLoopLimit } from '../ha/watch/load-limit.ts';
 import type { WatchMetrics } from '../ha/watch/watch-metrics.ts';
 import { JobEngine } from '../jobs/engine.ts';
 import { isStaleEpoch, type JobChange } from '../jobs/environment.ts';
-import type { Services, ShardDiagnosis } from '../jobs/services.ts';
+import { type Services, type ShardDiagnosis, lateRunner } from '../jobs/services.ts';
 import type { LeaderLease } from '../leadership/leader-lease.ts';
 import { knownManagers } from '../missions/raft/known-managers.ts';
 import { readTopology, recordedTopology } from '../queries/cluster-map.ts';
@@ -154,11 +154,7 @@ export class Term {
       certificates: this.#watches.certificates,
       answerPeer: (...call) => options.answerPeer(this.services, ...call),
       leftovers: allLeftovers(options.jobTypes.missions),
-      jobs: {
-        submit: (submission) => this.jobs.submit(submission),
-        waitFor: (id, signal) => this.jobs.waitFor(id, signal),
-        cancel: (id) => this.jobs.cancel(id),
-      },
+      jobs: lateRunner(() => this.jobs),
     };
     this.jobs = new JobEngine<Services>({
       database,

@@ -5,6 +5,7 @@ import type { Json, JsonObject } from '../../base/core/json.ts';
 import type { JobView } from '../jobs/mission.ts';
 import type { Step, StepContext } from '../jobs/plan.ts';
 import type { Services } from '../jobs/services.ts';
+import { ownUser } from '../jobs/directory.ts';
 
 type Context = StepContext<Services>;
 
@@ -23,9 +24,6 @@ export interface ChildJob {
   readonly undo?: (context: Context, job: JobView | null) => Promise<void>;
 }
 
-/** Consoles hide the jobs of this user. */
-const userName = 'internal_user';
-
 /** Runs another job and waits for its end. A repeated step finds the job that it submitted before. */
 export function childJob({ jobType, paras, result, notes, undo, ...step }: ChildJob): Step<Services> {
   return {
@@ -42,7 +40,7 @@ export function childJob({ jobType, paras, result, notes, undo, ...step }: Child
       const { catalog, jobs } = context.services;
       const found = await catalog.database.read((sql) => findIdempotentJob(sql, keyOf(context, jobType)));
       if (found !== undefined) await jobs.cancel(found.id).catch(ignoreEnded);
-      const ended = found === undefined ? null : await jobs.waitFor(found.id, context.signal);
+      const ended = found === undefined ? null : await jobs.waitForChild(found.id, context.signal);
       await undo?.(context, ended);
     },
   };
@@ -53,15 +51,15 @@ const keyOf = ({ jobId, path }: Context, jobType: string): string => `job${Strin
 
 /** Submits a job once for this step. */
 export function submitJob(context: Context, jobType: string, paras: JsonObject): Promise<JobId> {
-  const request = { job_type: jobType, user_name: userName, paras };
+  const request = { job_type: jobType, user_name: ownUser, paras };
   const idempotencyKey = keyOf(context, jobType);
-  return context.services.jobs.submit({ jobType, paras, request, userName, idempotencyKey });
+  return context.services.jobs.submit({ jobType, paras, request, userName: ownUser, idempotencyKey });
 }
 
 /** @throws KlusterError with the error of the other job */
 export async function runJob(context: Context, jobType: string, paras: JsonObject): Promise<JobView> {
   const id = await submitJob(context, jobType, paras);
-  const job = await context.services.jobs.waitFor(id, context.signal);
+  const job = await context.services.jobs.waitForChild(id, context.signal);
   if (job.status === 'done') return job;
   const message = `job ${String(id)} (${jobType}): ${job.error?.message ?? 'it failed'}`;
   throw fromReport({ kind: '', ...job.error, message });

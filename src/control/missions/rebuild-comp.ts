@@ -44,6 +44,7 @@ export const rebuildComp = defineMission<Services>()({
   jobType: 'rebuild_comp',
   aliases: [],
   touches: 'named clusters',
+  priority: 'repair',
   summary: 'Make a compute node anew, with the definitions of the others',
   paras: RebuildParas,
   prepared: RebuildPrepared,

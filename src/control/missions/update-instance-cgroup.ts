@@ -64,7 +64,7 @@ export const updateInstanceCgroup = defineMission<Services>()({
   prepared,
   example: { ip: '192.168.0.2', port: '57001', type: 'mysql', cpu_cores: '2', cgroup_mode: 'quota' },
   doneText: 'OK',
-  isRepair: true,
+  priority: 'repair',
 
   async admit(services, paras) {
     const { node } = await chosenNode(services, paras);

@@ -13,7 +13,10 @@ import {
   scriptedSuite,
   step,
   type Script,
+  scriptedMission,
+  type ScriptedEngine,
 } from '../../support/fakes/scripted-jobs.ts';
+import { sleep } from '../../../src/base/core/timing.ts';
 
 const suite = scriptedSuite({ termFor: 'file' });
 
@@ -353,5 +356,53 @@ describe('the list', () => {
     expect(await scripted.engine.get(unknown)).toBeUndefined();
     await expect(scripted.engine.retry(unknown)).rejects.toMatchObject({ kind: 'job_not_found' });
     await expect(eventsOf(scripted, unknown)).rejects.toMatchObject({ kind: 'job_not_found' });
+  });
+});
+
+describe('when all places are taken', () => {
+  it('a repair runs, also before an older job with its lock', async () => {
+    const gate = new Gate();
+    const scripts = {
+      long: { plan: () => step('long', { run: ({ signal }) => gate.pass(signal).then(() => null) }) },
+      routine: { plan: () => step('routine') },
+      repair: { plan: () => step('repair') },
+    };
+    const mission = scriptedMission(scripts);
+    const missions = [mission, { ...mission, jobType: 'repair', aliases: [], priority: 'repair' as const }];
+    const scripted = await suite.start(scripts, { concurrency: 1, missions });
+    await scripted.submit('long');
+    await gate.reached;
+    const routine = await scripted.submit('routine', { locks: ['cluster:1'] });
+    const paras = { script: 'repair', locks: ['cluster:1'] };
+    await scripted.ended(
+      await scripted.engine.submit({ jobType: 'repair', paras, request: {}, userName: 'tester' }),
+    );
+    gate.open();
+    await scripted.ended(routine);
+    expect(scripted.log).toEqual(['run long', 'run repair', 'run routine']);
+  });
+
+  it('a child runs, after an older job with its lock, and its parent waits beyond its own deadline', async () => {
+    const parent: Script = {
+      plan: () =>
+        step('parent', {
+          deadlineMs: 2500,
+          async run({ signal }) {
+            await scripted.submit('older', { locks: ['a'] });
+            return (
+              await scripted.engine.waitForChild(await scripted.submit('child', { locks: ['a'] }), signal)
+            ).status;
+          },
+        }),
+    };
+    const child: Script = {
+      plan: () => step('child', { run: ({ signal }) => sleep(3000, signal).then(() => null) }),
+    };
+    const scripted: ScriptedEngine = await suite.start(
+      { parent, child, older: { plan: () => step('older') } },
+      { concurrency: 1 },
+    );
+    expect(await scripted.run('parent')).toMatchObject({ status: 'done', steps: [{ output: 'done' }] });
+    expect(scripted.log).toEqual(['run parent', 'run older', 'run child']);
   });
 });

@@ -8,8 +8,10 @@ import { quoteTable } from '../../../src/base/engines/mysql/session/quote.ts';
 import { storePosition } from '../../../src/features/moves/engines/mysql/row-applier.ts';
 import { makeEmptyCopy } from '../../../src/base/engines/mysql/table-copies.ts';
 import { digestOf } from '../../../src/base/engines/mysql/table-digest.ts';
-import type { SqlSession } from '../../../src/base/engines/sql.ts';
+import { type SqlSession, numberOf } from '../../../src/base/engines/sql.ts';
 import { startMetadataServer, type MetadataServer } from '../../support/metadata-server.ts';
+import { TableComparison } from '../../../src/features/moves/engines/mysql/table-comparison.ts';
+import { readStatementWork } from '../../../src/base/engines/mysql/session/statement-work.ts';
 
 let server: MetadataServer;
 
@@ -262,6 +264,50 @@ it('the tables are locked as soon as the transactions that use them have ended',
       );
       expect(seen).toEqual([{ id: 1 }]);
       await committed;
+    }),
+  );
+});
+
+it('a comparison continues in other sessions, and finds a difference in every range', async () => {
+  await withTables('(id int PRIMARY KEY, v int)', async (guide, pass) => {
+    await guide.query(
+      `INSERT INTO ${quoteTable(from)} WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 500) SELECT 2 * i, 0 FROM n`,
+    );
+    await guide.query(`ANALYZE TABLE ${quoteTable(from)}`);
+    await pass();
+    const compare = async (): Promise<number> => {
+      const comparison = new TableComparison([{ ...from, copy: to, bytes: 1e9, text: 't' }], 4000);
+      while (!comparison.isDone)
+        await withSessions(1, ([old = guide]) => comparison.compareNext({ old, fresh: guide }));
+      return comparison.ranges;
+    };
+    expect(await compare()).toBeGreaterThan(3);
+    for (const id of [1, 501, 2001]) {
+      await guide.execute(`INSERT INTO ${quoteTable(to)} VALUES (?, 0)`, [id]);
+      await expect(compare()).rejects.toMatchObject({ kind: 'moved_rows_differ' });
+      await guide.execute(`DELETE FROM ${quoteTable(to)} WHERE id = ?`, [id]);
+    }
+  });
+});
+
+it('a statement shows work while it runs, and none while it waits for a lock', async () => {
+  await withTables('(id int PRIMARY KEY)', (guide) =>
+    withSessions(1, async ([other = guide]) => {
+      const [row = {}] = await other.query('SELECT CONNECTION_ID() AS id');
+      const id = numberOf(row, 'id');
+      await guide.query(`INSERT INTO ${quoteTable(from)} VALUES (1)`);
+      await guide.query(`LOCK TABLES ${quoteTable(from)} WRITE`);
+      const running = Promise.allSettled([other.query(`SELECT SLEEP(9) FROM ${quoteTable(from)}`)]);
+      await withSessions(1, async ([watch = guide]) => {
+        const state = () => watch.rows('SELECT STATE FROM information_schema.PROCESSLIST WHERE ID = ?', [id]);
+        await expect.poll(state, { timeout: 5000 }).toEqual([{ STATE: 'Waiting for table metadata lock' }]);
+        expect(await readStatementWork(watch, id)).toBeNull();
+        await guide.query('UNLOCK TABLES');
+        await expect.poll(() => readStatementWork(watch, id), { timeout: 5000 }).toMatch(/^\d+,\d+,\d+$/);
+        expect(await readStatementWork(watch, 'appliers')).toBeNull();
+      });
+      await guide.query(`KILL QUERY ${String(id)}`);
+      await running;
     }),
   );
 });

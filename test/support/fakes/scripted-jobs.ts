@@ -39,7 +39,7 @@ const paras = Type.Object({
 });
 
 /** A mission that runs the named script. */
-function scriptedMission(scripts: Readonly<Record<string, Script>>) {
+export function scriptedMission(scripts: Readonly<Record<string, Script>>) {
   const scriptOf = (name: string): Script => {
     const script = scripts[name];
     if (script === undefined) throw new Error(`the test has no script ${name}`);

@@ -38,6 +38,7 @@ const byTheTimeOfDay = new Set([
   'features/moves/manager/scheduled-drops.ts',
   'control/manager/token-directory.ts',
   'control/missions/alarms/send-webhook.ts',
+  'features/backups/missions/backup/shared-image.ts',
   'features/backups/missions/backup/try.ts',
   'features/moves/missions/expand-cluster/way-back.ts',
   'features/moves/missions/move-back/mission.ts',

@@ -22,6 +22,7 @@ test('a copy is slow while applications write, and during their short pauses', (
   expect(limitsAfter([300, 0, 0, 0, 0, 0, 21])).toEqual([24, 24, 24, 24, 24, Infinity, 24]);
 });
 
-test('large data are copied within half an hour', () => {
-  expect(limitsAfter([300], 900 * gibibyte)).toEqual([512]);
+test('large data are copied within half an hour, but never at the full speed of a disk', () => {
+  expect(limitsAfter([300], 225 * gibibyte)).toEqual([128]);
+  expect(limitsAfter([300], 2048 * gibibyte)).toEqual([200]);
 });

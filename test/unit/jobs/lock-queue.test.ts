@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { jobId, type JobId } from '../../../src/base/core/ids.ts';
 import { backupLock } from '../../../src/base/core/backups/lock.ts';
-import { LockQueue } from '../../../src/control/jobs/lock-queue.ts';
+import { LockQueue, noSharing } from '../../../src/control/jobs/lock-queue.ts';
 
 interface ModelJob {
   readonly id: JobId;
@@ -130,14 +130,14 @@ describe('LockQueue', () => {
     const [move, other, repair, next] = [jobId(1), jobId(2), jobId(3), jobId(4)];
     queue.add(move, ['cluster:7', backup], true);
     queue.add(other, ['cluster:7'], false);
-    queue.add(repair, ['cluster:7'], false, true);
-    queue.add(next, ['cluster:7'], false, true);
+    queue.add(repair, ['cluster:7'], false, { shard: null });
+    queue.add(next, ['cluster:7'], false, { shard: null });
     const holders = () => [other, repair, next].map((job) => queue.waitingFor(job)[0]?.job ?? null);
     expect(holders()).toEqual([move, move, move]);
-    queue.allowRepairs(move, true);
+    queue.share(move, { repairs: true, backups: true });
     expect(holders()).toEqual([move, null, repair]);
     queue.begin(repair);
-    queue.allowRepairs(move, false);
+    queue.share(move, noSharing);
     expect(queue.neighbours(move, { begun: true })).toEqual([repair]);
     queue.remove(repair);
     expect(queue.waitingFor(next)).toEqual([{ lock: 'cluster:7', job: move }]);
@@ -150,11 +150,28 @@ describe('LockQueue', () => {
     queue.add(next, ['cluster:7', backup], false);
     queue.add(daily, [backup], false);
     expect(queue.waitingFor(daily)).toEqual([{ lock: backup, job: move }]);
-    queue.allowRepairs(move, true);
+    queue.share(move, { repairs: true, backups: true });
     expect(queue.waitingFor(daily)).toEqual([]);
     queue.begin(daily);
     queue.remove(move);
     expect(queue.waitingFor(next)).toEqual([{ lock: backup, job: daily }]);
+  });
+
+  it('keeps out the repairs that may touch an excepted shard, and tells the holder about the others', () => {
+    const queue = new LockQueue();
+    const move = jobId(1);
+    queue.add(move, ['cluster:7', backup], true);
+    for (const [index, shard] of [2, null, 1].entries())
+      queue.add(jobId(2 + index), ['cluster:7'], false, { shard });
+    queue.add(jobId(5), [backup], false);
+    queue.share(move, { repairs: true, exceptShard: 2, backups: false });
+    expect([2, 3, 4, 5].filter((id) => queue.waitingFor(jobId(id)).length === 0)).toEqual([4]);
+    queue.begin(jobId(4));
+    expect(queue.guests(move)).toEqual({ repairs: [4], unwanted: [], endedRepairs: 0 });
+    queue.share(move, noSharing);
+    expect(queue.guests(move).unwanted).toEqual([4]);
+    queue.remove(jobId(4));
+    expect(queue.guests(move)).toEqual({ repairs: [], unwanted: [], endedRepairs: 1 });
   });
 
   it('names the lock and its holder, and the next in line once the holder has ended', () => {

@@ -32,7 +32,7 @@ class HealthyAccess extends NodeAccess {
     _signal: AbortSignal,
     work: (session: SqlSession) => Promise<T>,
   ): Promise<T> {
-    const rows = () => Promise.resolve([{ version: '9.7.0', state: 'ONLINE', delay: 0, value: '' }]);
+    const rows = () => Promise.resolve([{ version: '9.7.0', state: 'ONLINE', delay: 0, held: 0, value: '' }]);
     return work({ rows, query: rows, execute: () => expect.fail('the choice must change nothing') });
   }
 }

@@ -1,5 +1,6 @@
 import { WorkerPool } from '../../core/worker-pool.ts';
 import { fittingCount, rowsOfSize } from './batch-size.ts';
+import { reportProgress } from '../../core/progress.ts';
 
 export interface Size {
   readonly rows: number;
@@ -81,6 +82,7 @@ export async function copyRows<Key, Rows>(copy: Copy<Key, Rows>): Promise<void> 
       begun = performance.now();
     }
     state.rows = rows;
+    reportProgress(signal);
     for (let [first] = open; first !== undefined && first.rows !== null; [first] = open) {
       open.shift();
       await reached?.(first.upTo, first.rows);

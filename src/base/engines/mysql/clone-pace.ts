@@ -10,6 +10,8 @@ const mebibyte = 1024 * 1024;
 const gentleLimit = 24;
 /** Large data get a higher limit, so that their copy needs no longer than this. */
 const longestSeconds = 1800;
+/** In MiB per second. More would fill a usual disk's bandwidth. 2 TB then take three hours. */
+const highestLimit = 200;
 /** With fewer transactions per second, a server has enough time left for a copy. */
 const busyPerSecond = 20;
 /** In ms; a shorter pause of the applications does not end the limit. */
@@ -35,7 +37,7 @@ export class ClonePace {
 
   /** @param bytes size of the data */
   constructor(bytes: number) {
-    this.#limit = Math.max(gentleLimit, Math.ceil(bytes / mebibyte / longestSeconds));
+    this.#limit = Math.min(highestLimit, Math.max(gentleLimit, Math.ceil(bytes / mebibyte / longestSeconds)));
   }
 
   /** @returns in MiB per second, or Infinity */

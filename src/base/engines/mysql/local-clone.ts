@@ -1,12 +1,10 @@
 import { pause, until } from '../../core/timing.ts';
-import { numberOf, type SqlSession } from '../sql.ts';
+import { numberOf, type SqlSession, type OnServer } from '../sql.ts';
 import { activityOf, type ClonePace } from './clone-pace.ts';
 import { readCloneProgress, readCloneStatus, stopClone } from './replication/clone.ts';
 import { quoteOption } from './session/quote.ts';
 import { persistedVariables } from './variables/variables.ts';
-
-/** Runs `work` in a new session on the server. Aborting closes the session. */
-type OnServer = <T>(signal: AbortSignal, work: (session: SqlSession) => Promise<T>) => Promise<T>;
+import { longestStatementMs } from '../long-statement.ts';
 
 export interface LocalClone {
   readonly onServer: OnServer;
@@ -33,8 +31,6 @@ const smallestSmoothedBytes = 256 * 1024 * 1024;
 const lowestLimit = 1;
 const lookMs = 500;
 const endMs = 60_000;
-/** Time limit of the statement, for data of any size. */
-const cloneMs = 48 * 3_600_000;
 
 /** Lets a server copy its data into a new directory (MySQL manual, "Cloning Data Locally"). */
 export async function cloneLocally(clone: LocalClone, signal: AbortSignal): Promise<void> {
@@ -61,7 +57,9 @@ async function cloneInto(session: SqlSession, directory: string): Promise<void> 
   await session.query('SET GLOBAL clone_autotune_concurrency = OFF');
   await session.query(`SET GLOBAL clone_max_concurrency = ${String(threads)}`);
   await session.query(`SET GLOBAL clone_buffer_size = ${String(bufferBytes)}`);
-  await session.query(`CLONE LOCAL DATA DIRECTORY = ${quoteOption(directory)}`, { timeoutMs: cloneMs });
+  await session.query(`CLONE LOCAL DATA DIRECTORY = ${quoteOption(directory)}`, {
+    timeoutMs: longestStatementMs,
+  });
 }
 
 /** Errors are ignored: they only interrupt the reports and the changes of the limit. */

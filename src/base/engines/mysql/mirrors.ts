@@ -3,6 +3,7 @@ import { EngineSqlError } from '../sql-error.ts';
 import { quoteIdentifier } from './session/quote.ts';
 import { runShownDefinition } from './shown-definition.ts';
 import { ownSchemas, type TableName } from './user-tables.ts';
+import { stalledMs } from '../../core/progress.ts';
 
 /**
  * A table on each shard that tells compute nodes which added shards have the mirrored tables. See
@@ -82,7 +83,8 @@ export async function dropUserDatabases(session: SqlSession, except: readonly st
       WHERE SCHEMA_NAME NOT IN (${kept.map(() => '?').join(', ')})`,
     kept,
   );
-  for (const row of databases) await session.query(`DROP DATABASE ${quoteIdentifier(textOf(row, 'name'))}`);
+  for (const row of databases)
+    await session.query(`DROP DATABASE ${quoteIdentifier(textOf(row, 'name'))}`, { timeoutMs: stalledMs });
 }
 
 /** Open transactions of this user, and all prepared transactions (XA). */

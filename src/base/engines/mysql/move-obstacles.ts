@@ -1,4 +1,4 @@
-import { textOf, type SqlSession } from '../sql.ts';
+import { textOf, type SqlSession, overAllTables } from '../sql.ts';
 import { atTable } from './at-table.ts';
 import { measureRange, nextKey, readColumns, within } from './key-ranges.ts';
 import { digestOf } from './table-digest.ts';
@@ -44,6 +44,7 @@ export async function tableObstacles(
   const moving = (name: TableName): TableName | undefined => tables.find((table) => isSame(table, name));
   const triggers = await session.query(
     'SELECT EVENT_OBJECT_SCHEMA AS db, EVENT_OBJECT_TABLE AS name, TRIGGER_NAME AS own FROM information_schema.TRIGGERS',
+    overAllTables,
   );
   for (const row of triggers) {
     const table = moving({ database: textOf(row, 'db'), table: textOf(row, 'name') });
@@ -54,6 +55,7 @@ export async function tableObstacles(
   const keys = await session.query(
     `SELECT CONSTRAINT_SCHEMA AS db, TABLE_NAME AS name, UNIQUE_CONSTRAINT_SCHEMA AS other_db, REFERENCED_TABLE_NAME AS other
        FROM information_schema.REFERENTIAL_CONSTRAINTS`,
+    overAllTables,
   );
   for (const row of keys) {
     const ends = [

@@ -1,17 +1,16 @@
-import { numberOf, textOf, type SqlSession } from '../sql.ts';
+import { textOf, type SqlSession, overAllTables, numberOf } from '../sql.ts';
 import { EngineSqlError } from '../sql-error.ts';
 import { atTable } from './at-table.ts';
 import { quoteIdentifier, quoteTable } from './session/quote.ts';
 import { runShownDefinition } from './shown-definition.ts';
 import { oldTablesDatabase, type TableName } from './user-tables.ts';
+import { stalledMs } from '../../core/progress.ts';
 
 /**
  * Copies tables to another server as files (MySQL manual, "Importing InnoDB Tables"). There they are in a
  * separate database until applications use them.
  */
 
-/** In ms; rebuilding and importing read the whole table. */
-const wholeTableMs = 24 * 3_600_000;
 /** In seconds; a longer wait for a table lock would block all later users of the table. */
 const lockSeconds = 5;
 /** ER_TABLESPACE_DISCARDED: the table was created without files, which will be imported. */
@@ -26,27 +25,29 @@ export async function readFileFormat(session: SqlSession): Promise<string> {
 }
 
 /**
- * Whether columns were added or dropped without a rebuild. Other servers cannot read the files of such a
- * table.
+ * The tables in which columns were added or dropped without a rebuild. Other servers cannot read their files.
  */
-export async function hasFormerColumns(
+export async function withFormerColumns<Table extends TableName>(
   session: SqlSession,
-  { database, table }: TableName,
-): Promise<boolean> {
-  const [row] = await session.rows(
-    `SELECT known.TOTAL_ROW_VERSIONS AS versions FROM information_schema.INNODB_TABLESPACES AS file
+  tables: readonly Table[],
+): Promise<readonly Table[]> {
+  // One statement for all, because the server reads every table for these views, whatever the condition is.
+  const rows = await session.rows(
+    `SELECT file.NAME AS name FROM information_schema.INNODB_TABLESPACES AS file
        JOIN information_schema.INNODB_TABLES AS known ON known.SPACE = file.SPACE
-      WHERE file.NAME = CONCAT(?, '/', ?)`,
-    [database, table],
+      WHERE known.TOTAL_ROW_VERSIONS > 0`,
+    [],
+    overAllTables,
   );
-  return row !== undefined && numberOf(row, 'versions') > 0;
+  const names = new Set(rows.map((row) => textOf(row, 'name')));
+  return tables.filter(({ database, table }) => names.has(`${database}/${table}`));
 }
 
 /** The table can be read and written meanwhile. */
 export async function rebuildTable(session: SqlSession, table: TableName): Promise<void> {
   await session.query(`SET SESSION lock_wait_timeout = ${String(lockSeconds)}`);
   await session.query(`ALTER TABLE ${quoteTable(table)} FORCE, ALGORITHM = INPLACE, LOCK = NONE`, {
-    timeoutMs: wholeTableMs,
+    timeoutMs: stalledMs,
   });
 }
 
@@ -131,7 +132,7 @@ export async function linkCopies(
     if (missing.length === 0) continue;
     const added = missing.map((text) => `ADD ${text}`).join(', ');
     await atTable(from, () =>
-      there.query(`ALTER TABLE ${quoteTable(to)} ${added}`, { timeoutMs: wholeTableMs }),
+      there.query(`ALTER TABLE ${quoteTable(to)} ${added}`, { timeoutMs: stalledMs }),
     );
   }
   await there.query('SET SESSION foreign_key_checks = 1');
@@ -156,7 +157,7 @@ const nameOf = (text: string): string => new RegExp(`^CONSTRAINT (${name}) `).ex
 export async function dropTables(session: SqlSession, tables: readonly TableName[]): Promise<void> {
   await session.query('SET SESSION foreign_key_checks = 0');
   for (const table of tables) {
-    await session.query(`DROP TABLE IF EXISTS ${quoteTable(table)}`, { timeoutMs: wholeTableMs });
+    await session.query(`DROP TABLE IF EXISTS ${quoteTable(table)}`, { timeoutMs: stalledMs });
   }
 }
 
@@ -186,12 +187,22 @@ export async function holdStill(
   tables: readonly TableName[],
 ): Promise<() => Promise<void>> {
   await session.query(`SET SESSION lock_wait_timeout = ${String(lockSeconds)}`);
+  await session.rows('SELECT GET_LOCK(?, 0)', [heldLock]);
   await session.query(`FLUSH TABLES ${tables.map(quoteTable).join(', ')} FOR EXPORT`, {
-    timeoutMs: wholeTableMs,
+    timeoutMs: stalledMs,
   });
   return async () => {
     await session.query('UNLOCK TABLES');
+    await session.rows('SELECT RELEASE_LOCK(?)', [heldLock]);
   };
+}
+
+const heldLock = 'kluster_files_held';
+
+/** Such a replica cannot be cloned: a clone waits for the XA transactions that wait behind the locks. */
+export async function isHeldStill(session: SqlSession): Promise<boolean> {
+  const [row] = await session.rows('SELECT IS_USED_LOCK(?) IS NOT NULL AS held', [heldLock]);
+  return row !== undefined && numberOf(row, 'held') === 1;
 }
 
 /**
@@ -202,7 +213,7 @@ export async function importTable(session: SqlSession, table: TableName): Promis
     await session.query(`SELECT 1 FROM ${quoteTable(table)} LIMIT 1`);
   } catch (error) {
     if (!(error instanceof EngineSqlError) || error.errno !== discarded) throw error;
-    await session.query(`ALTER TABLE ${quoteTable(table)} IMPORT TABLESPACE`, { timeoutMs: wholeTableMs });
+    await session.query(`ALTER TABLE ${quoteTable(table)} IMPORT TABLESPACE`, { timeoutMs: stalledMs });
   }
 }
 

@@ -2,8 +2,7 @@ import { textOf, type SqlSession } from '../sql.ts';
 import type { Condition } from './key-ranges.ts';
 import { quoteIdentifier, quoteTable } from './session/quote.ts';
 import type { TableName } from './user-tables.ts';
-
-const wholeTableMs = 24 * 3_600_000;
+import { stalledMs } from '../../core/progress.ts';
 
 /** From now on the session reads the data of this moment. */
 export async function freezeReads(session: SqlSession): Promise<void> {
@@ -29,7 +28,7 @@ export async function digestOf(
   const [digest] = await session.rows(
     `SELECT CONCAT(COUNT(*), ' rows, ', COALESCE(BIT_XOR(${row}), 0), ' ', COALESCE(SUM(${row}), 0)) AS digest FROM ${quoteTable(table)} WHERE ${where.text}`,
     where.parameters,
-    { timeoutMs: wholeTableMs },
+    { timeoutMs: stalledMs },
   );
   return digest === undefined ? '' : textOf(digest, 'digest');
 }

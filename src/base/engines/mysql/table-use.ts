@@ -1,4 +1,4 @@
-import { numberOf, textOf, type SqlSession } from '../sql.ts';
+import { numberOf, textOf, type SqlSession, overAllTables } from '../sql.ts';
 import { ownSchemas, type TableName } from './user-tables.ts';
 
 export interface TableUse extends TableName {
@@ -25,6 +25,7 @@ export async function readTableUse(session: SqlSession): Promise<readonly TableU
          ON used.OBJECT_TYPE = 'TABLE' AND used.OBJECT_SCHEMA = found.TABLE_SCHEMA AND used.OBJECT_NAME = found.TABLE_NAME
       WHERE found.TABLE_TYPE = 'BASE TABLE' AND found.TABLE_SCHEMA NOT IN (${ownSchemas.map(() => '?').join(', ')})`,
     ownSchemas,
+    overAllTables,
   );
   return rows.map((row) => ({
     database: textOf(row, 'db'),

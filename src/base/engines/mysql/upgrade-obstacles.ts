@@ -1,5 +1,5 @@
 import { isAtLeast } from '../../core/versions/version-order.ts';
-import { textOf, textOrNull, type SqlSession } from '../sql.ts';
+import { textOf, textOrNull, type SqlSession, overAllTables } from '../sql.ts';
 import { persistedVariables } from './variables/variables.ts';
 
 /**
@@ -82,7 +82,7 @@ export async function definitionObstacles(session: SqlSession, upgrade: Upgrade)
   if ([removedPlugins, removedFunctions, reservedWords].every((lists) => since(lists, upgrade).length === 0))
     return [];
   const accounts = await session.rows("SELECT CONCAT(user, '@', host) AS name, plugin FROM mysql.user");
-  const definitions = await session.rows(definitionsQuery);
+  const definitions = await session.rows(definitionsQuery, [], overAllTables);
   return [
     ...accounts
       .filter((row) => plugins.includes(textOf(row, 'plugin')))

@@ -1,4 +1,4 @@
-import { numberOf, textOf, type SqlSession } from '../sql.ts';
+import { numberOf, textOf, type SqlSession, overAllTables } from '../sql.ts';
 import { proxySchema } from './proxy-directory.ts';
 
 /** Databases of MySQL itself, and those with the identity of the shard and the directory for its proxies. */
@@ -27,6 +27,7 @@ export async function readUserTables(session: SqlSession): Promise<readonly Tabl
     `SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name FROM information_schema.TABLES
       WHERE TABLE_SCHEMA NOT IN (${ownSchemas.map(() => '?').join(', ')}) ORDER BY TABLE_SCHEMA, TABLE_NAME`,
     ownSchemas,
+    overAllTables,
   );
   return rows.map((row) => ({ database: textOf(row, 'db'), table: textOf(row, 'name') }));
 }
@@ -37,6 +38,7 @@ export async function readTablesWithoutFiles(session: SqlSession): Promise<reado
     `SELECT NAME AS name FROM information_schema.INNODB_TABLESPACES
       WHERE STATE = 'discarded' AND SUBSTRING_INDEX(NAME, '/', 1) NOT IN (?, ?) ORDER BY NAME`,
     [copiesDatabase, oldTablesDatabase],
+    overAllTables,
   );
   return rows.map((row) => textOf(row, 'name'));
 }
@@ -60,6 +62,7 @@ export async function readTableSizes(
       WHERE TABLE_TYPE = 'BASE TABLE' AND TABLE_SCHEMA NOT IN (${others.map(() => '?').join(', ')})
       ORDER BY bytes, TABLE_SCHEMA, TABLE_NAME`,
     others,
+    overAllTables,
   );
   return rows.map((row) => ({
     database: textOf(row, 'db'),

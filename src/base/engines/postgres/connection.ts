@@ -13,8 +13,11 @@ import {
   type SqlRow,
   type SqlSession,
   type StatementOptions,
+  type OnServer,
+  textOf,
 } from '../sql.ts';
 import { superuserSettings } from './session-settings.ts';
+import { boundedStatement } from '../long-statement.ts';
 
 export interface PostgresLink {
   readonly client: Client;
@@ -50,8 +53,11 @@ export class PostgresSession implements SqlSession {
   private readonly address: SqlAddress;
   private readonly signal: AbortSignal;
   private readonly link: PostgresLink;
+  private readonly beside: OnServer;
 
-  constructor(address: SqlAddress, signal: AbortSignal, link: PostgresLink) {
+  /** @param beside opens the session that watches a long statement; default: by the address */
+  constructor(address: SqlAddress, signal: AbortSignal, link: PostgresLink, beside?: OnServer) {
+    this.beside = beside ?? ((watching, work) => withPostgres(address, watching, work));
     this.address = address;
     this.signal = signal;
     this.link = link;
@@ -86,11 +92,12 @@ export class PostgresSession implements SqlSession {
     const milliseconds = options.timeoutMs ?? this.address.statementTimeoutMs ?? defaultStatementTimeoutMs;
     const server = serverName(this.address);
     const values = parameters === undefined ? {} : { values: parameters.map(bindable) };
-    return bounded(
+    return boundedStatement(
       {
         signal: this.signal,
         milliseconds,
         interrupt: this.link.cut,
+        readWork: (signal) => this.beside(signal, (other) => readStatementWork(other, this.link.client)),
         deadlineError: () => deadlineError(server, 'statement', milliseconds),
       },
       () =>
@@ -99,6 +106,18 @@ export class PostgresSession implements SqlSession {
         }),
     );
   }
+}
+
+/** PostgreSQL has no counter for every kind of statement. So one that runs, and waits for no lock and no client, counts as working. */
+async function readStatementWork(session: SqlSession, client: Client): Promise<string | null> {
+  if (!('processID' in client) || typeof client.processID !== 'number') return null;
+  const [row] = await session.rows(
+    `SELECT now() AS work FROM pg_stat_activity
+      WHERE pid = $1 AND state = 'active' AND COALESCE(wait_event_type, '') NOT IN ('Lock', 'Client')`,
+    [client.processID],
+    { timeoutMs: defaultStatementTimeoutMs },
+  );
+  return row === undefined ? null : textOf(row, 'work');
 }
 
 async function connectOnce(address: SqlAddress, signal: AbortSignal, tls: boolean): Promise<PostgresLink> {

@@ -1,6 +1,7 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { sleep } from '../../core/timing.ts';
 import { numberOf, textOf, type SqlSession } from '../sql.ts';
+import { reportProgress } from '../../core/progress.ts';
 
 /** A statement in the DDL log that a compute node cannot apply. The statements after it wait. */
 export interface FailingDefinition {
@@ -53,6 +54,7 @@ export async function awaitDefinitions(
     if (applied >= upTo && row?.['following'] === true) return;
     // The position stands still while a snapshot is loaded.
     if (applied !== last || row?.['is_working'] === true) moved = performance.now();
+    if (applied !== last) reportProgress(signal);
     last = applied;
     const failing = await readFailingDefinition(session);
     if (failing !== null && failing.attempts >= patientAttempts) {

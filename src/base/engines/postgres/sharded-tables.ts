@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import Value from 'typebox/value';
-import { numberOf, textOf, type SqlAddress, type SqlRow, type SqlSession } from '../sql.ts';
+import { numberOf, textOf, type SqlAddress, type SqlRow, type SqlSession, overAllTables } from '../sql.ts';
 import { withPostgres } from './connection.ts';
 import { readGroupedPartitions } from './partition-groups.ts';
 
@@ -30,14 +30,16 @@ const isEnforcedByShard = `NOT EXISTS (
   SELECT FROM pg_depend
    WHERE classid = 'pg_constraint'::regclass AND objid = key.oid AND refclassid = 'pg_foreign_server'::regclass)`;
 
+/** The keys are read once for all tables, because pg_constraint has no index on confrelid. */
 const selectTables = `
+  WITH links AS MATERIALIZED (
+    SELECT ends.own, string_agg(DISTINCT ends.other::text, ',') AS others
+      FROM pg_constraint AS key, LATERAL (VALUES (key.conrelid, key.confrelid), (key.confrelid, key.conrelid)) AS ends (own, other)
+     WHERE key.contype = 'f' AND ${isEnforcedByShard} GROUP BY ends.own)
   SELECT relation.oid::bigint AS relation, schema.nspname::text AS schema, relation.relname::text AS name,
          COALESCE(option.database, current_database() || '_$$_' || schema.nspname) AS database,
          COALESCE(option.name, relation.relname) AS remote, option.shard, COALESCE(option.managed = 'true', false) AS managed,
-         array_to_string(ARRAY(
-           SELECT DISTINCT CASE key.conrelid WHEN relation.oid THEN key.confrelid ELSE key.conrelid END::bigint
-             FROM pg_constraint AS key
-            WHERE key.contype = 'f' AND relation.oid IN (key.conrelid, key.confrelid) AND ${isEnforcedByShard}), ',') AS linked,
+         COALESCE(links.others, '') AS linked,
          to_json(ARRAY(
            SELECT above.nspname || '.' || parent.relname FROM pg_partition_ancestors(relation.oid) AS ancestor
              JOIN pg_class AS parent ON parent.oid = ancestor.relid AND parent.oid <> relation.oid
@@ -46,6 +48,7 @@ const selectTables = `
     JOIN pg_foreign_server AS server ON server.oid = place.ftserver AND server.srvname = 'kluster'
     JOIN pg_class AS relation ON relation.oid = place.ftrelid
     JOIN pg_namespace AS schema ON schema.oid = relation.relnamespace
+   LEFT JOIN links ON links.own = relation.oid
    CROSS JOIN LATERAL (
            SELECT max(option_value) FILTER (WHERE option_name = 'remote_database') AS database,
                   max(option_value) FILTER (WHERE option_name = 'remote_table') AS name,
@@ -80,7 +83,9 @@ export async function readShardedTables(
 }
 
 async function readDatabase(session: SqlSession, homeDatabase: string): Promise<readonly ShardedTable[]> {
-  const tables = (await session.rows(selectTables)).map((row) => parseTable(homeDatabase, row));
+  const tables = (await session.rows(selectTables, [], overAllTables)).map((row) =>
+    parseTable(homeDatabase, row),
+  );
   if (tables.every(({ partitionOf }) => partitionOf.length === 0)) return tables;
   const grouped = new Map((await readGroupedPartitions(session)).map((one) => [one.relation, one]));
   return tables.map((table) => {

@@ -1,6 +1,6 @@
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
-import { BackupImage } from '../../../base/core/backups/description.ts';
+import { BackupImage, shardImages } from '../../../base/core/backups/description.ts';
 import type { BackupSeries } from '../../../base/core/backups/folders.ts';
 import { shownBackupJobs } from '../../../base/core/backups/shown-jobs.ts';
 import { clusterId, jobId, type ClusterId, type JobId } from '../../../base/core/ids.ts';
@@ -66,9 +66,9 @@ const attempts = `
            UNION ALL SELECT MIN(job_id) FROM kluster_jobs WHERE phase <> 'ended') AS firsts)
    GROUP BY 1`;
 
-/** The oldest image counts, because a table move stores a single shard again. */
+/** The oldest image counts, because a table move stores a single shard again. That of the metadata may be shared. */
 const oldestOf = (images: readonly BackupImage[]): Date =>
-  new Date(Math.min(...images.map(({ takenAt }) => Date.parse(takenAt))));
+  new Date(Math.min(...shardImages({ images }).map(({ takenAt }) => Date.parse(takenAt))));
 
 const select = `SELECT job_id, cluster_id, cluster_name, nick_name, storage, taken_at, series, is_encrypted, imported_id, images,
                        tried_at, trial
@@ -82,7 +82,7 @@ export interface ScheduledCluster extends BackupSeries {
   readonly storage: string;
   /** Time of the backup: `HH:MM:SS-HH:MM:SS`. */
   readonly period: string;
-  /** Time of the oldest image in the newest backup. */
+  /** Time of the oldest image of a shard in the newest backup. */
   readonly backedUpAt: Date;
   /** Whether applications use a shard that was added after the newest backup. */
   readonly lacksShard: boolean;
@@ -172,8 +172,8 @@ export class Backups {
                          AND NOT JSON_CONTAINS(newest.images, JSON_OBJECT('shardId', shards.id))) AS lacks_shard
          FROM kluster_backups AS newest JOIN db_clusters ON db_clusters.id = newest.cluster_id
               LEFT JOIN (${attempts}) AS attempt ON attempt.cluster_id = newest.cluster_id
-        WHERE newest.job_id = (SELECT MAX(other.job_id) FROM kluster_backups AS other
-                                WHERE other.cluster_id = newest.cluster_id)`,
+        WHERE newest.job_id = (SELECT other.job_id FROM kluster_backups AS other
+                                WHERE other.cluster_id = newest.cluster_id ORDER BY other.taken_at DESC LIMIT 1)`,
       [],
       (row) => ({
         id: clusterId(numberOf(row, 'cluster_id')),
@@ -208,12 +208,18 @@ export class Backups {
     return clusterId(insertId);
   }
 
-  /** Metadata images that any backup needs. */
+  /** Metadata images that any backup needs, also one that still stores its shards. */
   async metadataImages(sql: Sql): Promise<readonly string[]> {
-    const backups = await this.list(sql);
-    return backups.flatMap(({ images }) =>
-      images.filter(({ shardId }) => shardId === 0).map(({ image }) => image),
+    const chosen = await sql.rows(
+      `SELECT JSON_VALUE(step.output, '$.id') AS id FROM kluster_jobs AS job JOIN kluster_job_steps AS step USING (job_id)
+        WHERE job.phase = 'forward' AND step.path = 'manual_backup_cluster/store/metadata' AND step.state = 'done'`,
+      [],
+      (row) => textOf(row, 'id'),
     );
+    const recorded = (await this.list(sql)).flatMap(({ images }) =>
+      images.filter(({ shardId }) => shardId === 0),
+    );
+    return [...new Set([...chosen, ...recorded.map(({ image }) => image)])];
   }
 
   /** Ids of the clusters whose backups a job is restoring or will restore. */

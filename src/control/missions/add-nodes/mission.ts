@@ -23,7 +23,7 @@ export const addNodes = defineMission<Services>()({
   prepared: addNodesPrepared,
   example: addNodesExample,
   doneText: 'add new nodes successfully',
-  isRepair: true,
+  priority: 'repair',
   async admit(services, paras) {
     const { cluster_id: cluster, storage_iplists: addresses } = paras;
     const field = 'storage_iplists';

@@ -6,6 +6,7 @@ import type { RetryPolicy, Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { beginMirroring, endMirroring, fillMirrors } from './mirrored-tables.ts';
 import type { Context } from './orders.ts';
+import { stalledMs } from '../../../base/core/progress.ts';
 
 /** Shards of a cluster that will get its mirrored tables. */
 export interface MirrorOrder {
@@ -17,8 +18,6 @@ export interface MirrorOrder {
 
 /** For temporary faults: another schema change, a transaction that locks the tables, or a failover. */
 const retry: RetryPolicy = { attempts: 10, firstDelayMs: 300, maximumDelayMs: 10_000 };
-/** In ms; long enough for large mirrored tables. */
-const copyDeadlineMs = 24 * 3_600_000;
 
 /**
  * Sets whether compute nodes use the shards for mirrored tables only. It takes effect with the next topology
@@ -62,7 +61,7 @@ export function copyMirrors({ cluster, shards }: MirrorOrder): Step<Services> {
     kind: 'step',
     key: 'copy',
     title: 'copy the rows of mirrored tables',
-    deadlineMs: copyDeadlineMs,
+    deadlineMs: stalledMs,
     weight: 4,
     retry,
     async run(context) {

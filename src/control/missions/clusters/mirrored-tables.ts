@@ -23,6 +23,7 @@ import { answeringCompute } from '../../queries/answering-compute.ts';
 import { readClusterAccounts } from '../nodes/accounts.ts';
 import type { Context } from './orders.ts';
 import { readShard } from '../nodes/shard-now.ts';
+import { reportProgress } from '../../../base/core/progress.ts';
 
 /**
  * Copies the mirrored tables to a shard while applications use them. The compute nodes already know the
@@ -138,6 +139,7 @@ async function fillTable(
     try {
       after = await copyMirroredRows(session, { relation: table.relation, shard, after, rows });
       faultPoint('rows_copied');
+      reportProgress(signal);
       rows = Math.min(rows * 2, mostRows);
       failures = 0;
     } catch (error) {

@@ -15,7 +15,7 @@ import { connectComputeNode } from './connect-compute-node.ts';
 import type { Context } from './orders.ts';
 import { refreshSnapshot } from './refresh-snapshot.ts';
 
-/** In ms; without a snapshot, a new compute node applies all DDL that the cluster has ever run. */
+/** In ms without progress. A compute node shows none while it loads a snapshot. */
 export const definitionsDeadlineMs = 24 * 3_600_000;
 
 /** Those of ALTER SYSTEM. */

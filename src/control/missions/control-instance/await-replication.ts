@@ -4,6 +4,8 @@ import { sleep, until } from '../../../base/core/timing.ts';
 import { observeNode, type NodeCheck } from '../../ha/observe/observe-node.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
+import { progressAt } from '../../../base/core/progress.ts';
+import { trackApplier } from '../../../base/engines/mysql/replication/applier-progress.ts';
 
 const waitMs = 60_000;
 const recoveryPollMs = 200;
@@ -27,7 +29,7 @@ export async function awaitReplication(
 }
 
 /**
- * @param recoveryMs how long a member of a group may need to execute what it has missed
+ * @param recoveryMs how long a member of a group may make no progress with what it has missed
  * @throws KlusterError step_deadline
  */
 export async function untilServing(
@@ -35,15 +37,19 @@ export async function untilServing(
   { id, shardId }: Pick<StorageNode, 'id' | 'shardId'>,
   recoveryMs = 0,
 ): Promise<void> {
-  const recoversUntil = performance.now() + recoveryMs;
+  const begun = performance.now();
+  const track = trackApplier(signal);
   const check = async (): Promise<true | string> => {
     for (;;) {
       const { cluster, access, nodes, shard } = await services.catalog.shardRecords.get(shardId, signal);
       const node = nodes.find((candidate) => candidate.id === id);
       if (node === undefined) return `it is no longer a node of ${shard.name}`;
       const seen = await observeNode(access, node, cluster, signal);
+      const recoversUntil = Math.max(begun, progressAt(signal)) + recoveryMs;
       if (seen.answer?.groupState !== 'RECOVERING' || performance.now() >= recoversUntil)
         return missing(seen, cluster.haMode) ?? true;
+      // The next check reports a node that does not answer.
+      await access.mysql(node, signal, track).catch(() => undefined);
       await sleep(recoveryPollMs, signal);
     }
   };

@@ -23,7 +23,7 @@ export const controlInstance = defineMission<Services>()({
   prepared: controlInstancePrepared,
   example: { hostaddr: '192.168.0.2', port: '57001', control: 'restart', machine_type: 'storage' },
   doneText: 'control instance successfully',
-  isRepair: true,
+  priority: 'repair',
 
   async admit(services, paras) {
     const { node } = await chosenNode(services, paras);

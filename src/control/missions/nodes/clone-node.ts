@@ -1,4 +1,4 @@
-import { linkedSignal, withDeadline } from '../../../base/core/abort.ts';
+import { linkedSignal, unlessStalled } from '../../../base/core/abort.ts';
 import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { colonAddress, type HostPort } from '../../../base/core/model.ts';
 import { pause, sleep } from '../../../base/core/timing.ts';
@@ -22,16 +22,18 @@ import {
   readComparedValues,
   setComparedValues,
 } from '../../../base/engines/mysql/replication/clone-conditions.ts';
+import { longestStatementMs } from '../../../base/engines/long-statement.ts';
+import { reportProgress, trackProgress } from '../../../base/core/progress.ts';
 
 type Context = StepContext<Services>;
 
-/** In ms, for steps that clone; long enough for large data with a low speed limit. */
+/** In ms without progress, for steps that clone. They show none while their donor is copied for another node. */
 export const cloneDeadlineMs = 48 * 3_600_000;
 
 /** In ms; a transfer without progress for this time counts as broken. */
 const stallMs = 120_000;
 const progressIntervalMs = 1000;
-/** In ms; for the restart at the end of a clone, including recovery. */
+/** In ms without progress; for the restart at the end of a clone, including recovery. */
 const restartMs = 600_000;
 const pollMs = 100;
 const busyDonorMs = 500;
@@ -133,19 +135,22 @@ async function runClone({ signal }: Context, now: ShardNow, into: CloneInto): Pr
   const { target, source, limitMbPerSecond } = into;
   const order = { donor: source, account: now.access.account('replication'), limitMbPerSecond };
   const stalled = linkedSignal(signal);
-  const watching = new AbortController();
+  const watching = linkedSignal(signal);
   const watch = watchProgress(now, target, watching.signal).then((reason) => {
     if (reason !== null) stalled.abort(new KlusterError('storage_install_failed', reason));
   });
   try {
     signal.throwIfAborted();
-    await now.access.mysql(target, stalled.signal, (session) => cloneFrom(session, order, cloneDeadlineMs));
+    await now.access.mysql(target, stalled.signal, (session) =>
+      cloneFrom(session, order, longestStatementMs),
+    );
     return 'the statement ended without a restart';
   } catch (error) {
     signal.throwIfAborted();
     return errorText(error);
   } finally {
     stalled.release();
+    watching.release();
     watching.abort(new Error('the clone has ended'));
     await watch;
   }
@@ -164,6 +169,7 @@ async function watchProgress(now: ShardNow, target: HostPort, signal: AbortSigna
     );
     if (transferred !== last) {
       last = transferred;
+      reportProgress(signal);
       changedAt = performance.now();
     }
     if (performance.now() - changedAt > stallMs) {
@@ -176,7 +182,8 @@ async function watchProgress(now: ShardNow, target: HostPort, signal: AbortSigna
 /** The state of the clone as reported by the server after its restart, which its agent does. */
 async function outcome(context: Context, now: ShardNow, target: NodePlace): Promise<CloneStatus | null> {
   const agent = context.services.agents.of(target);
-  return withDeadline(restartMs, context.signal, async (signal) => {
+  return unlessStalled(restartMs, context.signal, async (signal) => {
+    const reached = trackProgress(signal);
     for (;;) {
       try {
         const status = await now.access.mysql(target, signal, readCloneStatus);
@@ -184,7 +191,8 @@ async function outcome(context: Context, now: ShardNow, target: NodePlace): Prom
       } catch (error) {
         signal.throwIfAborted();
         if (!(error instanceof EngineSqlError) || !error.connectionLost) throw error;
-        const { state, lastExit } = await agent.instance(target.instanceId, { signal });
+        const { state, lastExit, advances } = await agent.instance(target.instanceId, { signal });
+        if (advances !== undefined) reached(advances);
         if (state === 'failed') {
           throw new KlusterError(
             'storage_install_failed',

@@ -13,6 +13,7 @@ import { EngineSqlError } from '../../../base/engines/sql-error.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
 import { numberOf } from '../../../base/engines/sql.ts';
 import { type ShardNow } from './shard-now.ts';
+import { isHeldStill } from '../../../base/engines/mysql/table-copies.ts';
 
 export interface SourceWish {
   /** Nodes that cannot be the source, because they are targets of a clone. */
@@ -23,6 +24,8 @@ export interface SourceWish {
   readonly maximumDelay: number;
   /** In seconds; a smaller lag counts as none, so that the same replica is chosen again. Default 0. */
   readonly negligibleDelay?: number;
+  /** True: no replica that another server is cloning. It would refuse a second copy for hours. */
+  readonly avoidsDonors?: boolean;
 }
 
 /**
@@ -115,9 +118,11 @@ async function judge(
       version: await serverVersion(session),
       stopped: await whyStopped(session, now),
       delay: await applyDelay(session),
+      isDonor: wish.avoidsDonors === true && (await isDonor(session)),
       gtids: GtidSet.parse(await executedGtids(session)),
     }));
     if (own.stopped !== null) return own.stopped;
+    if (own.isDonor) return 'is being copied';
     if (own.delay > wish.maximumDelay) {
       return `is ${String(Math.round(own.delay))} s behind, more than allow_replica_delay (${String(wish.maximumDelay)} s)`;
     }
@@ -137,6 +142,7 @@ async function judge(
 }
 
 async function whyStopped(session: SqlSession, now: ShardNow): Promise<string | null> {
+  if (await isHeldStill(session)) return 'sends the files of a move of tables';
   if (now.cluster.haMode === 'mgr') {
     const state = await ownGroupState(session);
     return state === 'ONLINE' ? null : `is ${state} in its group`;
@@ -154,4 +160,10 @@ async function applyDelay(session: SqlSession): Promise<number> {
        FROM performance_schema.replication_applier_status_by_worker WHERE APPLYING_TRANSACTION <> ''`,
   );
   return row === undefined ? 0 : numberOf(row, 'delay');
+}
+
+async function isDonor(session: SqlSession): Promise<boolean> {
+  return (
+    (await session.rows("SELECT 1 FROM information_schema.PROCESSLIST WHERE COMMAND = 'clone'")).length > 0
+  );
 }

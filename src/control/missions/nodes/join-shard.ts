@@ -33,9 +33,9 @@ import type { Services } from '../../jobs/services.ts';
 import { groupPortOffset } from './node-specs.ts';
 import { answerOf } from './held-by-others.ts';
 import { readShard, type ShardNow } from './shard-now.ts';
+import { trackApplier } from '../../../base/engines/mysql/replication/applier-progress.ts';
+import { stalledMs } from '../../../base/core/progress.ts';
 
-/** In ms; a clone with a low speed limit may take hours, and so may the changes since its start. */
-export const catchUpDeadlineMs = 24 * 3_600_000;
 /** In ms, between checks of a source that sends nothing. */
 const sourcePollMs = 1000;
 const joinWaitMs = 600_000;
@@ -68,9 +68,11 @@ export async function followPrimary(
     await dropForeignChannels(session);
     await followQuietly(session, primary, access.account('replication'));
   });
+  const track = trackApplier(signal, wanted);
   const goal = `${colonAddress(target)} to catch up with the primary of ${shard.name}`;
   await now.access.mysql(target, signal, (session) =>
-    until(signal, catchUpDeadlineMs, goal, async () => {
+    until(signal, stalledMs, goal, async () => {
+      await track(session);
       const missing = wanted.subtract(GtidSet.parse(await executedGtids(session)));
       if (missing.isEmpty) return true;
       const channel = await readChannel(session);
@@ -168,8 +170,12 @@ export async function joinShardGroup(now: ShardNow, target: HostPort, signal: Ab
     await joinGroup(session);
   };
   await now.access.mysql(target, signal, join, { statementTimeoutMs: joinWaitMs });
+  const track = trackApplier(signal);
   await until(signal, joinWaitMs, `${colonAddress(target)} to be a member of ${shard.name}`, async () => {
-    const state = await now.access.mysql(target, signal, ownGroupState);
+    const state = await now.access.mysql(target, signal, async (session) => {
+      await track(session);
+      return ownGroupState(session);
+    });
     if (state === 'ERROR' || state === 'OFFLINE') {
       throw new KlusterError('storage_install_failed', `${colonAddress(target)} is ${state} in its group`);
     }

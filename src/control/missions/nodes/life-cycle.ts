@@ -6,9 +6,10 @@ import type { Services } from '../../jobs/services.ts';
 import { cloneDeadlineMs, cloneNode, startForClone } from './clone-node.ts';
 import { copyVariables, variablesOf } from './copy-variables.ts';
 import { failoverRetry, restartRetry } from './instances.ts';
-import { acknowledge, catchUpDeadlineMs, followPrimary, joinShardGroup } from './join-shard.ts';
+import { acknowledge, followPrimary, joinShardGroup } from './join-shard.ts';
 import { runningVersion, versionForCopy } from './node-versions.ts';
 import type { NodePlace, ShardNow } from './shard-now.ts';
+import { stalledMs } from '../../../base/core/progress.ts';
 
 /**
  * How every job adds a storage node to a shard with data:
@@ -140,7 +141,7 @@ export function followStep(named: Named, node: JoiningNode): Step<Services> {
   return {
     kind: 'step',
     ...named,
-    deadlineMs: catchUpDeadlineMs,
+    deadlineMs: stalledMs,
     retry: restartRetry,
     async run(context) {
       const { now, target } = await node.find(context);
@@ -154,7 +155,7 @@ export function serveStep(named: Named, node: JoiningNode): Step<Services> {
   return {
     kind: 'step',
     ...named,
-    deadlineMs: catchUpDeadlineMs,
+    deadlineMs: stalledMs,
     retry: failoverRetry,
     async run(context) {
       const { now, target } = await node.find(context);

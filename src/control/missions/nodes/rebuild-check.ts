@@ -4,7 +4,7 @@ import { colonAddress, type HostPort } from '../../../base/core/model.ts';
 import { architectureRefusal } from '../../../base/core/placement/architecture.ts';
 import { binaryLogs } from '../../../base/engines/mysql/replication/binary-logs.ts';
 import { EngineSqlError } from '../../../base/engines/sql-error.ts';
-import { numberOf, textOf, type SqlSession } from '../../../base/engines/sql.ts';
+import { numberOf, textOf, type SqlSession, overAllTables } from '../../../base/engines/sql.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { sourceRefusal } from './clone-source.ts';
@@ -104,6 +104,7 @@ async function lackOfRoom(
 async function freedBytes(session: SqlSession, isOnDisk: (file: string) => boolean): Promise<number> {
   const [own = {}] = await session.query(
     'SELECT SUM(FILE_SIZE) AS bytes, @@log_bin_basename AS logs FROM information_schema.INNODB_TABLESPACES',
+    overAllTables,
   );
   if (!isOnDisk(textOf(own, 'logs'))) return numberOf(own, 'bytes');
   const sizes = [

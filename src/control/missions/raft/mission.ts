@@ -66,6 +66,7 @@ export const raftMission = defineMission<Services>()({
   jobType: 'raft_mission',
   aliases: [],
   touches: 'installation',
+  priority: 'urgent',
   summary: 'Change the leader of the managers, or add or remove a manager',
   paras: raftParas,
   prepared: Type.Object({ manager }),

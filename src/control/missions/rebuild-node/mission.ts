@@ -38,7 +38,7 @@ export const rebuildNode = (steps: RebuildNodeSteps): AnyMission<Services> =>
     prepared: rebuildNodePrepared,
     example: rebuildNodeExample,
     doneText: 'OK',
-    isRepair: true,
+    priority: 'repair',
     async admit(services, paras) {
       const { catalog } = services;
       const violations = await catalog.database.read(async (sql) => [

@@ -17,10 +17,12 @@ import { handOverSteps } from '../manual-switch/plan.ts';
 import { chooseTarget } from '../manual-switch/request.ts';
 import { readShard, type ShardNow } from '../nodes/shard-now.ts';
 import { cleanUpMs, isRunning, stopAndStart, type Restart, type RestartedNode } from './restart.ts';
+import { trackApplier } from '../../../base/engines/mysql/replication/applier-progress.ts';
+import { GtidSet } from '../../../base/core/gtid-set.ts';
 
 /** In ms; time for the health loop to repair the other nodes. */
 const othersMs = 30_000;
-/** In ms; a member of a group executes what it has missed before it counts as a member. */
+/** In ms without progress; a member of a group executes what it has missed before it counts as a member. */
 export const catchUpMs = 1_800_000;
 const roundSeconds = 5;
 /** In ms; reads of compute nodes that block the replica for longer go on at the primary. */
@@ -175,8 +177,12 @@ async function untilCaughtUp(context: Context, shard: ShardId, node: RestartedNo
   if (primary.id === node.nodeId) return;
   const wanted = await access.mysql(primary, signal, executedGtids);
   const told = (text: string): void => services.logger.warn({ job: jobId }, text);
+  const track = trackApplier(signal, GtidSet.parse(wanted));
   const round = (): Promise<boolean> =>
-    access.mysql(node, signal, (session) => waitForGtids(session, wanted, roundSeconds));
+    access.mysql(node, signal, async (session) => {
+      await track(session);
+      return waitForGtids(session, wanted, roundSeconds);
+    });
   const catchUp = (): Promise<void> =>
     until(signal, catchUpMs, `${colonAddress(node)} to catch up`, async () => {
       if (await round()) return true;

@@ -11,6 +11,7 @@ import { faultBeforeUpdate } from './prepare-storage.ts';
 import type { ShardUpdate } from './prepared.ts';
 import { hasKind, resumeRestart, updateReplicas } from './storage-node.ts';
 import { surveyShard } from './survey.ts';
+import { allowRepairs } from '../shared-locks.ts';
 
 /**
  * Steps that only wait. Repairs may run meanwhile; the health checks recognize these steps by the `wait` with which their
@@ -38,7 +39,7 @@ export function waitForShard(key: string, { shardId: id, name, to }: ShardUpdate
       await resumeRestart(context, shardId(id), to);
       for (let since = performance.now(); ; await sleep(pollMs, signal)) {
         const fault = await faultBeforeUpdate(await surveyShard(context, shardId(id)), to, signal);
-        const [repair] = context.allowRepairs(fault !== null);
+        const [repair] = allowRepairs(context, fault !== null);
         if (repair !== undefined) since = performance.now();
         else if (fault === null) return null;
         else if (performance.now() - since > patienceMs)
@@ -80,7 +81,7 @@ async function awaitCutover(
   for (let looked = performance.now(); ; await sleep(pollMs, signal)) {
     const rule = (await database.read((sql) => cutovers.find(sql, jobId), signal))?.info.cutover ?? requested;
     const mayGoOn = isDue(rule, new Date());
-    const [repair] = context.allowRepairs(!mayGoOn);
+    const [repair] = allowRepairs(context, !mayGoOn);
     if (mayGoOn && repair === undefined) return;
     if (!mayGoOn && noted !== rule)
       await context.note(`the update goes on ${cutoverTime(rule)}; a cancel undoes it`);
@@ -101,7 +102,7 @@ async function followFailover(context: Context, { shardId: id, to }: ShardUpdate
     if (outdated.length === 0 || outdated.some(({ node }) => node.id === shard.now.primary.id)) return;
     // A node with transactions of its own gets the new version by its rebuild.
     if (context.services.shards.lastDiagnosis(shardId(id))?.state === 'replica_errant') return;
-    if ((await faultBeforeUpdate(shard, to, signal)) !== null || context.allowRepairs(false).length > 0)
+    if ((await faultBeforeUpdate(shard, to, signal)) !== null || allowRepairs(context, false).length > 0)
       return;
     await updateReplicas(context, shardId(id), to);
   } catch (error) {

@@ -5,7 +5,7 @@ import type { CatalogFacts, ClusterFacts, Facts } from './facts.ts';
 import { finding, type Finding } from './findings.ts';
 import type { UnderWay } from './under-way.ts';
 
-/** Jobs without an event for this time count as stuck; the longest deadline of a step is shorter. */
+/** Jobs without an event for this time count as stuck. A step that makes progress logs a line each hour. */
 const stuckAfterSeconds = 2 * 3600;
 /** These have a step whose time depends on the size of tables, or that waits for a window. */
 const withoutLimit: ReadonlySet<string> = new Set([

@@ -13,6 +13,7 @@ import { columnsOf, type ClusterDefinitions } from '../../../control/catalog/log
 import { DefinitionIntent, LoggedDefinition, SharedSequence } from '../../../base/core/definition-rows.ts';
 import { withShardNumbers, type ShardNumbers } from '../core/shard-numbers.ts';
 import { beginningOfLog, restoredLog } from './restored-log.ts';
+import { chunks } from '../../../base/core/worker-pool.ts';
 
 export interface AdoptingCluster {
   readonly id: ClusterId;
@@ -24,6 +25,9 @@ export interface AdoptingCluster {
 /** No compute node has this id: the restored definitions come from another cluster. */
 const nobody = 0;
 const shownNames = 5;
+const rowsAtOnce = 200;
+/** Far below max_allowed_packet. */
+const charactersAtOnce = 1_000_000;
 
 /**
  * Copies the definitions of another cluster to a cluster that has none, but already has the data. All its
@@ -177,8 +181,11 @@ async function insert(
   const names = Object.keys(to.schema.properties);
   const shared = Object.keys(to.more).map(quoteIdentifier).join(', ');
   const holes = [...names, ...Object.keys(to.more)].map(() => '?').join(', ');
-  const sql = `INSERT INTO ${quoteIdentifier(to.table)} (${columnsOf(to.schema)}, ${shared}) VALUES (${holes})`;
-  for (const row of rows) {
-    await session.execute(sql, [...names.map((name) => row[name] ?? null), ...Object.values(to.more)]);
+  const sql = `INSERT INTO ${quoteIdentifier(to.table)} (${columnsOf(to.schema)}, ${shared}) VALUES `;
+  const values = rows.map((row) => [...names.map((name) => row[name] ?? null), ...Object.values(to.more)]);
+  for (const some of chunks(values, rowsAtOnce)) {
+    const length = some.flat().reduce<number>((sum, value) => sum + String(value).length, 0);
+    for (const part of chunks(some, length > charactersAtOnce ? 1 : rowsAtOnce))
+      await session.execute(sql + part.map(() => `(${holes})`).join(', '), part.flat());
   }
 }

@@ -18,3 +18,15 @@ export function latestBeginning(window: string, now: Date): Date {
   const today = midnight + beginningMs(window);
   return new Date(today <= now.getTime() ? today : today - dayMs);
 }
+
+/** Multiples of it lie evenly between whole numbers, however many there are. */
+const goldenRatio = (1 + Math.sqrt(5)) / 2;
+/** Of a window; the last jobs need time too. */
+const startingShare = 0.75;
+
+/** Start of the last window in which the turn of this cluster has come. Clusters with the same window take their turns evenly over it. */
+export function latestTurn(window: string, cluster: number, now: Date): Date {
+  const lengthMs = (endMs(window) - beginningMs(window) + dayMs) % dayMs;
+  const delayMs = (((cluster - 1) * goldenRatio) % 1) * startingShare * lengthMs;
+  return latestBeginning(window, new Date(now.getTime() - delayMs));
+}

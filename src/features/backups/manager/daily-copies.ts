@@ -1,6 +1,6 @@
 import type { TableBackup } from '../../../control/catalog/backups/table-backups.ts';
 import { jobsUnderLock } from '../../../control/catalog/jobs.ts';
-import { latestBeginning } from '../core/daily-window.ts';
+import { latestTurn } from '../core/daily-window.ts';
 import { groupBy } from '../../../base/core/group-by.ts';
 import { ownJob, type JobSubmission } from '../../../control/jobs/directory.ts';
 import type { Services } from '../../../control/jobs/services.ts';
@@ -12,8 +12,8 @@ const againMs = 3_600_000;
 type Scheduled = TableBackup & { readonly attemptedAt: Date | null };
 
 /** Whether it is time for the daily copy of these tables. A missed one is made as soon as possible. */
-export function isCopyDue({ window, state, attemptedAt }: Scheduled, now: Date): boolean {
-  if (attemptedAt === null || attemptedAt < latestBeginning(window, now)) return true;
+export function isCopyDue({ clusterId, window, state, attemptedAt }: Scheduled, now: Date): boolean {
+  if (attemptedAt === null || attemptedAt < latestTurn(window, clusterId, now)) return true;
   return state === 'failed' && now.getTime() - attemptedAt.getTime() >= againMs;
 }
 

@@ -1,15 +1,17 @@
 import type { Logger } from 'pino';
 import type { ScheduledCluster } from '../../../control/catalog/backups/backups.ts';
-import { latestBeginning } from '../core/daily-window.ts';
+import { latestTurn } from '../core/daily-window.ts';
 import { errorText } from '../../../base/core/errors/kluster-error.ts';
 import type { ClusterId, JobId } from '../../../base/core/ids.ts';
 import { ownJob, type JobSubmission } from '../../../control/jobs/directory.ts';
+import { type BackupLoad, BackupRoom } from './backup-load.ts';
 
 export interface ScheduleOptions {
   readonly logger: Logger;
   readonly clusters: (signal: AbortSignal) => Promise<readonly ScheduledCluster[]>;
   /** Whether binary logs of a cluster were lost before they were stored. */
   readonly hasGap: (cluster: ClusterId) => boolean;
+  readonly load: (signal: AbortSignal) => Promise<BackupLoad>;
   readonly submit: (submission: JobSubmission) => Promise<JobId>;
 }
 
@@ -24,7 +26,7 @@ export function isDue(cluster: ScheduledCluster, hasGap: boolean, now: Date): bo
   const { period, backedUpAt, attemptedAt, lacksShard, trial } = cluster;
   const isDamaged = trial !== null && trial.error !== '';
   const isOfUse = !hasGap && !lacksShard && !isDamaged;
-  if (isOfUse && backedUpAt >= latestBeginning(period, now)) return false;
+  if (isOfUse && backedUpAt >= latestTurn(period, cluster.id, now)) return false;
   // An attempt before the last backup is the one that made this backup.
   if (attemptedAt === null || attemptedAt <= backedUpAt) return true;
   return now.getTime() - attemptedAt.getTime() >= againMs;
@@ -34,15 +36,23 @@ export function isDue(cluster: ScheduledCluster, hasGap: boolean, now: Date): bo
  * Submits daily backups for all clusters that have at least one backup. The first one is made by an operator.
  */
 export async function submitDueBackups(
-  { logger, clusters, hasGap, submit }: ScheduleOptions,
+  { logger, clusters, hasGap, load, submit }: ScheduleOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const found = await clusters(signal);
-  for (const cluster of found.filter((one) => isDue(one, hasGap(one.id), new Date()))) {
+  const due = (await clusters(signal)).filter((one) => isDue(one, hasGap(one.id), new Date()));
+  if (due.length === 0) return;
+  const oldestFirst = due.toSorted((one, other) => one.backedUpAt.getTime() - other.backedUpAt.getTime());
+  const machines = new BackupRoom(await load(signal));
+  for (const cluster of oldestFirst) {
+    // Also if it has to wait: otherwise small clusters would always pass one that needs many machines.
+    const hasRoom = machines.hasRoom(cluster.id);
+    machines.claims.add(cluster.id);
+    if (!hasRoom) continue;
     const paras = { cluster_id: String(cluster.id), storage: cluster.storage };
     // An error of one cluster must not stop the backups of others.
     await submit(ownJob('manual_backup_cluster', paras)).catch((error: unknown) => {
       signal.throwIfAborted();
+      machines.claims.delete(cluster.id);
       logger.warn(
         { cluster: cluster.id, reason: errorText(error) },
         'a daily backup is tried again in a minute',

@@ -6,6 +6,7 @@ import { dueCopies } from './daily-copies.ts';
 import { removeOldBackups } from './remove-old.ts';
 import { trialOf, untriedClusters } from './trials.ts';
 import { submitDueBackups, type ScheduleOptions } from './schedule.ts';
+import { readBackupLoad } from './backup-load.ts';
 
 const oldBackupsMs = 3_600_000;
 const trialsMs = 900_000;
@@ -20,6 +21,7 @@ export function startBackups(options: TermContext): void {
     logger,
     clusters: (signal) => catalog.database.read((sql) => catalog.backups.scheduled(sql), signal),
     hasGap: (cluster) => options.archives.hasGap(cluster),
+    load: (signal) => readBackupLoad(services, signal),
     submit: (submission) => services.jobs.submit(submission),
   };
   const every = (intervalMs: number, name: string, work: PeriodicWork['work']): void => {

@@ -231,6 +231,7 @@ const common = {
   prepared: namedImport,
   example: { cluster_id: '1' },
   doneText: 'OK',
+  priority: 'urgent' as const,
   attachment: importAttachment,
 };
 

@@ -45,6 +45,7 @@ export const checkIndexesMission = defineMission<Services>()({
   jobType: 'check_indexes',
   aliases: [],
   touches: 'named clusters',
+  priority: 'background',
   summary: 'Compare indexes with the rows of their tables, and repair them',
   paras,
   prepared: ChosenTables,

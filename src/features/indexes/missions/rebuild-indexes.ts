@@ -40,6 +40,7 @@ export const rebuildIndexesMission = defineMission<Services>()({
   jobType: 'rebuild_indexes',
   aliases: [],
   touches: 'named clusters',
+  priority: 'background',
   summary:
     'Rebuild the indexes of an earlier version of Kluster or ICU; the manager starts this job by itself',
   paras: Type.Object(indexParas),

@@ -3,6 +3,9 @@ import { KlusterError, errorText } from '../../../core/errors/kluster-error.ts';
 import { filesBelow } from '../../../system/file-tree.ts';
 import type { EngineUser, MysqlInstallation } from '../../installation/installation.ts';
 import { runProgram } from '../../../system/run-program.ts';
+import { reportProgress, stalledMs } from '../../../core/progress.ts';
+import { unlessStalled } from '../../../core/abort.ts';
+import { longestStatementMs } from '../../long-statement.ts';
 
 interface StoppedServer {
   readonly installation: MysqlInstallation;
@@ -14,7 +17,7 @@ interface StoppedServer {
 const tablespaces = /(^|\/)(ibdata\d+|undo_\d+|[^/]+\.(ibd|ibu))$/;
 /** Few programs for many small tables, and no list of arguments that is too long. */
 const filesAtOnce = 100;
-const deadlineMs = 24 * 3_600_000;
+
 const isDamage = /page \d+ invalid/;
 
 /**
@@ -48,7 +51,11 @@ async function damageIn(
   const paths = files.map((file) => join(data, file));
   const command = installation.command('innochecksum', paths);
   try {
-    await runProgram('innochecksum', { ...command, user, cwd: data, signal, deadlineMs });
+    const run = { ...command, user, cwd: data, deadlineMs: longestStatementMs, reportsProgress: true };
+    await unlessStalled(stalledMs, signal, (working) =>
+      runProgram('innochecksum', { ...run, signal: working }),
+    );
+    reportProgress(signal);
     return null;
   } catch (error) {
     const found = isDamage.exec(errorText(error));

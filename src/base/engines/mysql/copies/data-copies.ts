@@ -23,7 +23,7 @@ import type { EngineUser, MysqlInstallation } from '../../installation/installat
 import { installationForCopy } from '../../installation/pinned-mysql.ts';
 import { readPlainFile } from '../../../system/plain-file.ts';
 import { replaceFile } from '../../../system/replace-file.ts';
-import { numberOf, type SqlSession } from '../../sql.ts';
+import { numberOf, type SqlSession, overAllTables } from '../../sql.ts';
 import {
   bootstrapStatements,
   dropAccountStatements,
@@ -300,6 +300,8 @@ export class MysqlCopies implements DataCopies {
 export async function dataBytes(session: SqlSession): Promise<number> {
   const [row] = await session.rows(
     "SELECT SUM(FILE_SIZE) AS bytes FROM information_schema.INNODB_TABLESPACES WHERE NAME <> 'innodb_temporary'",
+    [],
+    overAllTables,
   );
   return row === undefined ? 0 : numberOf(row, 'bytes');
 }

@@ -1,4 +1,4 @@
-import { textOf, type SqlSession } from '../../sql.ts';
+import { textOf, type SqlSession, overAllTables } from '../../sql.ts';
 import { quoteIdentifier } from '../session/quote.ts';
 
 /**
@@ -13,6 +13,8 @@ export async function recreateEmptyDatabases(session: SqlSession): Promise<void>
       WHERE SCHEMA_NAME NOT IN (SELECT TABLE_SCHEMA FROM information_schema.TABLES)
         AND SCHEMA_NAME NOT IN (SELECT ROUTINE_SCHEMA FROM information_schema.ROUTINES)
         AND SCHEMA_NAME NOT IN (SELECT EVENT_SCHEMA FROM information_schema.EVENTS)`,
+    [],
+    overAllTables,
   );
   if (empty.length === 0) return;
   await session.query('SET SESSION sql_log_bin = OFF');

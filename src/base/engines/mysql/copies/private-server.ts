@@ -16,6 +16,7 @@ import type { MysqlLayout } from '../layout.ts';
 import { withLocalMysql } from '../session/local-session.ts';
 import { mysqlOptionFile, type MysqlOptions, optionLines } from '../options.ts';
 import { serverErrorNumber } from '../session/session.ts';
+import { reportingFileWork, whileWorking } from '../../../system/file-work.ts';
 
 export interface PrivateServer {
   readonly spec: MysqlInstanceSpec;
@@ -66,7 +67,7 @@ const temporaryOptions: MysqlOptions = {
 const pollMs = 50;
 /** A recovery may take hours, but it reads its log and pages all the time. */
 const defaultStalledMs = 600_000;
-/** In ms; an orderly shutdown writes the whole buffer pool. */
+/** In ms without progress; an orderly shutdown writes the whole buffer pool. */
 const endMs = 600_000;
 
 /**
@@ -89,13 +90,17 @@ export async function withPrivateServer<T>(
   const process = await EngineProcess.launch({ command, user, cwd: layout.data, logFile: layout.errorLog });
   try {
     if (server.isPatient) lowerPriority(process.pid);
-    await untilServing(server, process, signal);
+    const watched = { identity: process.identity, logFile: layout.errorLog, signal };
+    await reportingFileWork(watched, untilServing(server, process, signal));
     const result = await withLocalMysql({ socket: layout.socket, ...login }, signal, work);
     if (!endsInOrder) return result;
     process.signal('SIGTERM');
-    const exit = await Promise.race([process.exited, sleep(endMs, null, { ref: false })]);
-    if (exit?.code === 0) return result;
-    throw failure(server, `it did not end in order (${exit?.reason ?? 'no end within ten minutes'})`);
+    const exit = await whileWorking(endMs, watched, process.exited);
+    if (exit !== 'late' && exit.code === 0) return result;
+    throw failure(
+      server,
+      `it did not end in order (${exit === 'late' ? 'no progress for ten minutes' : exit.reason})`,
+    );
   } finally {
     process.kill();
     await process.exited;

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import Type, { type Static } from 'typebox';
 import { withPlainFile } from '../../../system/plain-file.ts';
-import { numberOf, textOf, type SqlSession } from '../../sql.ts';
+import { numberOf, textOf, type SqlSession, overAllTables } from '../../sql.ts';
 
 /** Tables with another size of pages are left out. */
 export const pageBytes = 16_384;
@@ -32,6 +32,7 @@ export async function largeTables(session: SqlSession): Promise<readonly Table[]
        FROM information_schema.INNODB_TABLESPACES JOIN information_schema.INNODB_DATAFILES USING (SPACE)
       WHERE SPACE_TYPE = 'Single' AND PAGE_SIZE = ? AND ZIP_PAGE_SIZE = 0 AND ENCRYPTION = 'N' AND FILE_SIZE >= ?`,
     [pageBytes, smallestBytes],
+    overAllTables,
   );
   return rows.flatMap((row) => {
     const path = /^\.\/([^/.]+\/[^/]+\.ibd)$/.exec(textOf(row, 'path'))?.[1];

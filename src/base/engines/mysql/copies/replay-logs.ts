@@ -10,6 +10,7 @@ import { replaceFile } from '../../../system/replace-file.ts';
 import { textOf, type SqlRow, type SqlSession } from '../../sql.ts';
 import { dropForeignChannels } from '../replication/channel.ts';
 import { quoteOption } from '../session/quote.ts';
+import { trackApplier } from '../replication/applier-progress.ts';
 
 export interface LogsToReplay {
   /**
@@ -91,6 +92,7 @@ async function withClosingLogs(
 async function untilExecuted(session: SqlSession, gtids: GtidSet, signal: AbortSignal): Promise<void> {
   let busyAt = performance.now();
   let missing = gtids;
+  const track = trackApplier(signal, gtids);
   while (performance.now() - busyAt < idleMs) {
     const [status] = await session.query('SHOW REPLICA STATUS');
     if (status === undefined) throw failure('the server has lost its channel');
@@ -99,6 +101,7 @@ async function untilExecuted(session: SqlSession, gtids: GtidSet, signal: AbortS
     if (textOf(status, 'Replica_SQL_Running') !== 'Yes') throw failure(await reasonOf(session, status));
     if (textOf(status, 'Replica_SQL_Running_State') !== idleState || (await isApplying(session)))
       busyAt = performance.now();
+    await track(session);
     await sleep(pollMs, signal);
   }
   throw failure(

@@ -13,9 +13,12 @@ import {
   type SqlRow,
   type SqlSession,
   type StatementOptions,
+  type OnServer,
 } from '../../sql.ts';
 import { loggedReasons } from './logged-reasons.ts';
 import { logIn } from './log-in.ts';
+import { boundedStatement } from '../../long-statement.ts';
+import { readStatementWork } from './statement-work.ts';
 
 /** An open connection. The code that opened it must close it. */
 export interface MysqlLink {
@@ -39,8 +42,11 @@ export class MysqlSession implements SqlSession {
   private readonly address: SqlAddress;
   private readonly signal: AbortSignal;
   private readonly link: MysqlLink;
+  private readonly beside: OnServer;
 
-  constructor(address: SqlAddress, signal: AbortSignal, link: MysqlLink) {
+  /** @param beside opens the session that watches a long statement; default: by the address */
+  constructor(address: SqlAddress, signal: AbortSignal, link: MysqlLink, beside?: OnServer) {
+    this.beside = beside ?? ((watching, work) => withMysql(address, watching, work));
     this.address = address;
     this.signal = signal;
     this.link = link;
@@ -82,11 +88,13 @@ export class MysqlSession implements SqlSession {
     const milliseconds = options.timeoutMs ?? this.address.statementTimeoutMs ?? defaultStatementTimeoutMs;
     const server = serverName(this.address);
     const start = performance.now();
-    const [result] = await bounded(
+    const [result] = await boundedStatement(
       {
         signal: this.signal,
         milliseconds,
         interrupt: this.link.cut,
+        readWork: (signal) =>
+          this.beside(signal, (other) => readStatementWork(other, this.link.connection.threadId)),
         deadlineError: () => deadlineError(server, 'statement', milliseconds),
       },
       () =>

@@ -1,4 +1,4 @@
-import type { SqlSession } from '../../sql.ts';
+import type { SqlSession, OnServer } from '../../sql.ts';
 import { MysqlSession, valueOptions } from './connection.ts';
 import { logIn } from './log-in.ts';
 
@@ -31,8 +31,10 @@ export async function withLocalMysql<T>(
   };
   connection.on('error', cut);
   const address = { hostaddr: socketPath, port: 0, user, password };
+  const beside: OnServer = (watching, work) =>
+    withLocalMysql({ socket: socketPath, user, password }, watching, work);
   try {
-    return await run(new MysqlSession(address, signal, { connection, cut, isOpen: () => isOpen }));
+    return await run(new MysqlSession(address, signal, { connection, cut, isOpen: () => isOpen }, beside));
   } finally {
     cut();
   }

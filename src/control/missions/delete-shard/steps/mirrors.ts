@@ -9,11 +9,10 @@ import {
 } from '../../clusters/mirrored-tables.ts';
 import { setMirrorsOnly } from '../../clusters/mirror-steps.ts';
 import type { DeleteShardPrepared } from '../prepared.ts';
+import { stalledMs } from '../../../../base/core/progress.ts';
 
 /** Many attempts, because after an undo it takes a moment until the health loop has opened the shard. */
 const retry: RetryPolicy = { attempts: 10, firstDelayMs: 300, maximumDelayMs: 10_000, isPassing: () => true };
-/** In ms; an undo copies the rows of all mirrored tables. */
-const copyDeadlineMs = 24 * 3_600_000;
 
 /**
  * From now on compute nodes neither create tables on the shard nor read from it. They still write mirrored
@@ -44,7 +43,7 @@ export function dropMirrors(prepared: DeleteShardPrepared): Step<Services> {
     kind: 'step',
     key: 'unmirror',
     title: `stop writing mirrored tables to ${prepared.shardName}`,
-    deadlineMs: copyDeadlineMs,
+    deadlineMs: stalledMs,
     retry,
     async run(context) {
       await endMirroring(context, cluster, shard);

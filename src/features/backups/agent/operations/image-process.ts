@@ -108,7 +108,8 @@ async function runProcess(
     detached: true,
   });
   const exited = new Promise<string>((resolve) => {
-    child.once('exit', (code, killedBy) => resolve(killedBy ?? `exit code ${String(code)}`));
+    // Not `exit`, which may come before the last message.
+    child.once('close', (code, killedBy) => resolve(killedBy ?? `exit code ${String(code)}`));
     child.once('error', (error) => resolve(error.message));
   });
   const ended = sharedAbort();

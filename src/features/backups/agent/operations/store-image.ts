@@ -11,6 +11,8 @@ import { storeInProcess, type StoreTask } from './image-process.ts';
 import { requireRoom } from './require-room.ts';
 import { prepareCopy, StoreOrder } from './store-copy.ts';
 import { smallestYieldingBytes } from './yield-to-servers.ts';
+import { withBackupPlace } from './backup-place.ts';
+import { ImageStore } from '../../vault/image/image-store.ts';
 
 /** In MB; the server keeps writing while its copy is stored. */
 const spareMb = 512;
@@ -21,9 +23,22 @@ const spareMb = 512;
  */
 export const storeImageOperation = defineOperation({
   name: 'store-image',
-  request: Type.Object({ instanceId: Type.String(), ...StoreOrder.properties }),
+  request: Type.Object({
+    instanceId: Type.String(),
+    ...StoreOrder.properties,
+    /** ISO 8601. If the newest image of the place is younger, it is the result, and nothing is copied. */
+    unlessSince: Type.Optional(Type.String()),
+  }),
   subject: (request) => request.instanceId,
-  async run({ key, signal, instances, secret, report, cleanedUp }, { instanceId, ...order }) {
+  async run({ key, signal, instances, secret, report, cleanedUp }, { instanceId, unlessSince, ...order }) {
+    if (unlessSince !== undefined) {
+      const images = await withBackupPlace(order.place, secret, (opened) =>
+        new ImageStore(opened).images(signal),
+      );
+      const newest = images.at(-1);
+      if (newest !== undefined && newest.takenAt > unlessSince)
+        return { ...newest, newBytes: 0, kept: images.map(({ id }) => id) };
+    }
     await cleanedUp();
     const copies = copiesOf(instances, instanceId);
     const { datadir: directory } = instances.find(nodeId(instanceId)).engine;

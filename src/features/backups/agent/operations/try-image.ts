@@ -9,7 +9,7 @@ import { instanceId } from '../../../../base/core/ids.ts';
 import type { DataCopies } from '../../../../base/engines/engine.ts';
 import { executedGtids } from '../../../../base/engines/mysql/replication/gtid.ts';
 import { endBranch, preparedBranches } from '../../../../base/engines/mysql/replication/xa.ts';
-import { quoteIdentifier, quoteTable } from '../../../../base/engines/mysql/session/quote.ts';
+import { quoteTable } from '../../../../base/engines/mysql/session/quote.ts';
 import { digestOf } from '../../../../base/engines/mysql/table-digest.ts';
 import {
   copiesDatabase,
@@ -21,10 +21,13 @@ import { withBackupPlace } from './backup-place.ts';
 import { fetchInProcess } from './image-process.ts';
 import { replayArchive } from './replay-archive.ts';
 import { requireRoom } from './require-room.ts';
+import { stalledMs } from '../../../../base/core/progress.ts';
+import { chunks } from '../../../../base/core/worker-pool.ts';
+import { groupBy } from '../../../../base/core/group-by.ts';
 
 /** In MB; reserved for logs and for the other servers of the machine. */
 const spareMb = 2048;
-const checkMs = 24 * 3_600_000;
+const checkedAtOnce = 100;
 
 /**
  * Restores an image and the logs after it, up to a time, on a temporary server next to a storage node's data,
@@ -97,12 +100,14 @@ async function checkTables(
   // Archived logs do not have the files of tables that were on their way from another shard.
   const tables = (await readUserTables(session)).filter(({ database }) => database !== copiesDatabase);
   const broken: string[] = [];
-  for (const [index, { database, table }] of tables.entries()) {
-    report(index, tables.length);
-    const name = `${quoteIdentifier(database)}.${quoteIdentifier(table)}`;
-    const rows = await session.query(`CHECK TABLE ${name}`, { timeoutMs: checkMs });
+  for (const [index, some] of [...chunks(tables, checkedAtOnce)].entries()) {
+    report(index * checkedAtOnce, tables.length);
+    const rows = await session.query(`CHECK TABLE ${some.map(quoteTable).join(', ')}`, {
+      timeoutMs: stalledMs,
+    });
     const errors = rows.filter((row) => textOf(row, 'Msg_type') === 'error');
-    if (errors.length > 0) broken.push(`${name}: ${errors.map((row) => textOf(row, 'Msg_text')).join(', ')}`);
+    for (const [name, own] of groupBy(errors, (row) => textOf(row, 'Table')))
+      broken.push(`${name}: ${own.map((row) => textOf(row, 'Msg_text')).join(', ')}`);
   }
   if (broken.length === 0) return tables.length;
   throw new KlusterError('backup_damaged', `restored tables are damaged: ${broken.join('; ')}`);
@@ -110,6 +115,8 @@ async function checkTables(
 
 /** Size of all tables that are compared. Reading more would disturb the server. */
 const comparedBytes = 1024 * 1024 * 1024;
+/** Each takes one of the prepared statements that the server allows all its sessions together. */
+const comparedTables = 1000;
 
 interface Restored {
   readonly session: SqlSession;
@@ -136,7 +143,10 @@ async function compareWithServer(
     if (!(await isSame())) return 0;
     const differences: string[] = [];
     let [compared, left] = [0, comparedBytes];
-    for (const { bytes, ...table } of await readTableSizes(restored)) {
+    const all = await readTableSizes(restored);
+    // Not the smallest ones, which are often empty.
+    const sample = all.filter((_, index) => index % Math.ceil(all.length / comparedTables) === 0);
+    for (const { bytes, ...table } of sample) {
       signal.throwIfAborted();
       left -= bytes;
       if (left < 0) break;

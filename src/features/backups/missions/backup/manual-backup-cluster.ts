@@ -24,6 +24,7 @@ export const manualBackupCluster = defineMission<Services>()({
   jobType: 'manual_backup_cluster',
   aliases: [],
   touches: 'named clusters',
+  priority: 'background',
   summary: 'Back up a cluster',
   paras: Type.Object({
     cluster_id: identifierOrMetadata({

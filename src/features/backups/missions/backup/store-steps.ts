@@ -12,9 +12,9 @@ import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
 import { folderOf, metadataFolder } from '../../../../base/core/backups/folders.ts';
 import { sealedPlace, type PlaceOrder } from './place.ts';
 import { seriesOf, type BackedUpCluster, type BackupPrepared } from './prepared.ts';
+import { stalledMs } from '../../../../base/core/progress.ts';
+import { sharedSince } from './shared-image.ts';
 
-/** In ms; long enough for very large shards. */
-const deadlineMs = 48 * 3_600_000;
 /** In seconds; maximum lag of a replica that is copied. The binary logs contain the rest. */
 const maximumDelay = 60;
 /** In seconds. The pages of two replicas differ, so a backup from another replica would store nearly everything again. */
@@ -48,12 +48,12 @@ export function storeShard(
     key: `shard_${String(shard.id)}`,
     title: `store ${shard.name}`,
     weight: 10,
-    deadlineMs,
+    deadlineMs: stalledMs,
     retry: storeRetry,
     async run(context) {
       const { services, signal } = context;
       const now = await readShard(services, shardId(shard.id), signal);
-      const wish = { except: [], allowPrimary: true, maximumDelay, negligibleDelay };
+      const wish = { except: [], allowPrimary: true, maximumDelay, negligibleDelay, avoidsDonors: true };
       const source = await chooseSource(now, wish, signal);
       const folder = folderOf(services, series, shard.name);
       return store(context, {
@@ -90,7 +90,7 @@ export function storeMetadata(
     key: 'metadata',
     title: 'store the metadata server',
     weight: 2,
-    deadlineMs,
+    deadlineMs: stalledMs,
     retry: storeRetry,
     async run(context) {
       const { catalog } = context.services;
@@ -101,16 +101,20 @@ export function storeMetadata(
         (sql) => catalog.backups.metadataImages(sql),
         context.signal,
       );
+      const place = {
+        storage: prepared.storage,
+        folder: metadataFolder(context.services, series),
+        keyOf: series.keyOf,
+      };
+      // A backup that somebody asks for depends on no earlier logs.
+      const mayShare = context.isOwnJob && series.series === '' && prepared.shards.length > 0;
       return store(context, {
         host,
         instanceId,
         name: 'metadata',
         from: 'the metadata server',
-        place: {
-          storage: prepared.storage,
-          folder: metadataFolder(context.services, series),
-          keyOf: series.keyOf,
-        },
+        place,
+        unlessSince: mayShare ? await sharedSince(context, host, place) : null,
         retention: prepared.retention ?? defaultRetention,
         needed,
         canWait,
@@ -153,17 +157,20 @@ interface Storing {
   readonly needed: readonly string[];
   /** See `StoreOrder`. */
   readonly canWait: boolean;
+  /** See the operation `store-image`. */
+  readonly unlessSince?: string | null;
 }
 
 async function store(context: Context, storing: Storing): Promise<Json> {
   const { signal } = context;
-  const { host, instanceId, place, retention, canWait } = storing;
+  const { host, instanceId, place, retention, canWait, unlessSince = null } = storing;
   const key = keyOf(context, storing.name);
   const request = {
     instanceId,
     place: await sealedPlace(context, host, place),
     retention: { ...retention },
     needed: [...storing.needed],
+    ...(unlessSince !== null && { unlessSince }),
     canWait,
   };
   return runOperation(host, { key, kind: 'store-image', request, onProgress: context.work }, signal);

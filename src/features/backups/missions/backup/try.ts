@@ -10,12 +10,20 @@ import { clusterId, type InstanceId } from '../../../../base/core/ids.ts';
 import type { StorageNode } from '../../../../base/core/model.ts';
 import { identifier } from '../../../../base/core/parameters/fields.ts';
 import { defineMission } from '../../../../control/jobs/mission.ts';
-import { serial, type RetryPolicy, type Step } from '../../../../control/jobs/plan.ts';
+import {
+  serial,
+  type RetryPolicy,
+  type Step,
+  parallel,
+  type PlanNode,
+} from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import { outputOf } from '../../../../control/missions/attachment-parts.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { sealedPlace } from './place.ts';
 import { parasError } from '../../../../base/core/parameters/violation.ts';
+import { stalledMs } from '../../../../base/core/progress.ts';
+import { groupBy } from '../../../../base/core/group-by.ts';
 
 const prepared = Type.Object({
   clusterId: Type.Integer(),
@@ -26,13 +34,13 @@ const prepared = Type.Object({
   /** In µs since 1970; the binary logs after the images are also applied up to this time. */
   until: Type.Integer(),
   images: Type.Array(BackupImage),
+  /** For each image, the machine that tests it. Absent in jobs of earlier versions, which test one after the other. */
+  machines: Type.Optional(Type.Array(Type.String())),
 });
 type Prepared = Static<typeof prepared>;
 
 /** `error`: why the image cannot be restored; empty if it can. */
 const verdict = Type.Object({ ...TriedImage.properties, error: Type.String() });
-
-const deadlineMs = 48 * 3_600_000;
 
 /** Errors that say nothing about the quality of the backup. */
 const unrelated: ReadonlySet<string> = new Set([
@@ -63,6 +71,7 @@ export const tryBackup = defineMission<Services>()({
   jobType: 'verify_backup',
   aliases: [],
   touches: 'named clusters',
+  priority: 'background',
   summary:
     'Test the newest backup of a cluster: restore it with all logs after it, check every table, and delete the copy',
   paras: Type.Object({
@@ -77,9 +86,13 @@ export const tryBackup = defineMission<Services>()({
   doneText: 'verify backup successfully',
 
   async admit(services, { cluster_id: id }) {
-    await newestBackup(services, id);
-    // One test restore at a time, because each needs as much disk space and time as a real one.
-    return { admitted: true, locks: ['trial of a backup'] };
+    const machines = await machinesOf(services, await newestBackup(services, id));
+    // One test restore at a time on a machine, because each needs as much disk space and time as a real one. Those of the
+    // metadata take turns in the manager.
+    return {
+      admitted: true,
+      locks: machines.filter((one) => one !== manager).map((one) => `backup test:${one}`),
+    };
   },
 
   async prepare({ services }, { cluster_id: id }) {
@@ -93,6 +106,7 @@ export const tryBackup = defineMission<Services>()({
       // All stored logs, because every earlier time needs only a part of them.
       until: Date.now() * 1000,
       images: [...backup.images],
+      machines: await machinesOf(services, backup),
     };
   },
 
@@ -100,7 +114,7 @@ export const tryBackup = defineMission<Services>()({
     serial(
       'verify_backup',
       `test the restore of ${decided.clusterName} as it was at ${restoreTimeText(decided.until)}`,
-      [...decided.images.map((image) => tryStep(decided, image)), judgeStep(decided)],
+      [...trySteps(decided), judgeStep(decided)],
     ),
 
   attachment(job) {
@@ -122,6 +136,52 @@ async function newestBackup({ catalog }: Services, id: number): Promise<Backup> 
 const stepKey = ({ shardId }: BackupImage): string =>
   shardId === 0 ? 'metadata' : `shard_${String(shardId)}`;
 
+const manager = 'the manager';
+
+async function machinesOf({ catalog }: Services, backup: Backup): Promise<string[]> {
+  const nodes = await catalog.database.read((sql) => catalog.storageNodes.list(sql, {}));
+  return backup.images.map((image) =>
+    image.shardId === 0
+      ? manager
+      : (trialNode(nodes, backup.clusterId, image.shardId)?.hostaddr ?? 'any machine'),
+  );
+}
+
+const machineOf = ({ images, machines }: Prepared, image: BackupImage): string =>
+  machines?.[images.indexOf(image)] ?? '';
+const groupKey = ({ machines = [] }: Prepared, machine: string): string =>
+  `machine_${String(machines.indexOf(machine) + 1)}`;
+
+function pathOf(decided: Prepared, image: BackupImage): string {
+  const group = decided.machines === undefined ? '' : `test/${groupKey(decided, machineOf(decided, image))}/`;
+  return `verify_backup/${group}${stepKey(image)}`;
+}
+
+function trySteps(decided: Prepared): readonly PlanNode<Services>[] {
+  const stepsOf = (images: readonly BackupImage[]) => images.map((image) => tryStep(decided, image));
+  if (decided.machines === undefined) return stepsOf(decided.images);
+  const groups = [...groupBy(decided.images, (image) => machineOf(decided, image))];
+  return [
+    parallel(
+      'test',
+      'restore the images',
+      groups.map(([machine, images]) =>
+        serial(groupKey(decided, machine), `test on ${machine}`, stepsOf(images)),
+      ),
+    ),
+  ];
+}
+
+/** In µs; as long as the shortest pause between two scheduled tests of a cluster. */
+const sharedTrialUs = 6 * 3_600_000_000;
+
+/** An operation that has succeeded is not run again. So scheduled tests of the same image of the metadata share one. */
+function operationKey({ jobId, isOwnJob }: Context, { until }: Prepared, image: BackupImage): string {
+  return isOwnJob && image.shardId === 0
+    ? `verify-${image.image}-${String(Math.floor(until / sharedTrialUs))}`
+    : `verify-${String(jobId)}-${stepKey(image)}`;
+}
+
 /** Succeeds whether the backup is good or damaged; fails only if the test restore could not be done. */
 function tryStep(decided: Prepared, image: BackupImage): Step<Services> {
   return {
@@ -129,15 +189,15 @@ function tryStep(decided: Prepared, image: BackupImage): Step<Services> {
     key: stepKey(image),
     title: `restore ${image.name} on trial`,
     weight: 10,
-    deadlineMs,
+    deadlineMs: stalledMs,
     retry: tryRetry,
     async run(context) {
-      const { signal, jobId } = context;
+      const { signal } = context;
       const { host, ...node } = await machineFor(context, decided, image);
       const { storage, isEncrypted, until } = decided;
       const keyOf = isEncrypted ? clusterId(decided.clusterId) : null;
       const place = await sealedPlace(context, host, { storage, folder: image.folder, keyOf });
-      const key = `verify-${String(jobId)}-${stepKey(image)}`;
+      const key = operationKey(context, decided, image);
       const request = { ...node, place, image: image.image, until };
       try {
         const result = await runOperation(host, { key, kind: 'try-image', request }, signal);
@@ -150,7 +210,7 @@ function tryStep(decided: Prepared, image: BackupImage): Step<Services> {
     },
     async undo(context) {
       const { metadata, catalog, agents } = context.services;
-      const key = `verify-${String(context.jobId)}-${stepKey(image)}`;
+      const key = operationKey(context, decided, image);
       if (image.shardId === 0) return metadata.operations.removeOperation(key);
       const nodes = await catalog.readStorageNodes({}, context.signal);
       for (const node of new Map(nodes.map((one) => [one.hostaddr, one])).values())
@@ -166,10 +226,6 @@ interface TrialMachine {
   readonly isOfShard: boolean;
 }
 
-/**
- * Prefers a machine with a replica of the same shard, otherwise any machine with a storage node: it can reach
- * the backup storage.
- */
 async function machineFor(
   { services, signal }: Context,
   { clusterId: cluster }: Prepared,
@@ -179,18 +235,31 @@ async function machineFor(
   if (shard === 0)
     return { host: metadata.operations, instanceId: await metadata.workshop(), isOfShard: false };
   const nodes = await catalog.readStorageNodes({}, signal);
-  const serving = nodes.filter(({ status }) => status === 'active');
-  const replicas = serving.filter(({ memberState }) => memberState === 'replica');
-  // Shards of imported backups have ids of another installation.
-  const isOfShard = (node: StorageNode): boolean => node.clusterId === cluster && node.shardId === shard;
-  const node = replicas.find(isOfShard) ?? serving.find(isOfShard) ?? replicas[0] ?? serving[0];
+  const node = trialNode(nodes, cluster, shard);
   if (node !== undefined)
-    return { host: agents.of(node), instanceId: node.instanceId, isOfShard: isOfShard(node) };
+    return {
+      host: agents.of(node),
+      instanceId: node.instanceId,
+      isOfShard: node.clusterId === cluster && node.shardId === shard,
+    };
   throw new KlusterError('instance_not_found', 'no storage node is available for the test restore');
 }
 
+/** Prefers a replica of the same shard, otherwise any storage node: its machine can reach the backup storage. */
+function trialNode(nodes: readonly StorageNode[], cluster: number, shard: number): StorageNode | undefined {
+  const serving = nodes.filter(({ status }) => status === 'active');
+  // Shards of imported backups have ids of another installation.
+  const own = serving.filter((node) => node.clusterId === cluster && node.shardId === shard);
+  const possible = own.length > 0 ? own : serving;
+  const replicas = possible.filter(({ memberState }) => memberState === 'replica');
+  const best = replicas.length > 0 ? replicas : possible;
+  // Shards with the same machines take different ones.
+  return best[shard % best.length];
+}
+
 /** Records the result. Later backups share no data with a damaged one: see `nextSeries`. */
-function judgeStep({ clusterId: id, clusterName, takenAt, until, images }: Prepared): Step<Services> {
+function judgeStep(decided: Prepared): Step<Services> {
+  const { clusterId: id, clusterName, takenAt, until, images } = decided;
   return {
     kind: 'step',
     key: 'judge',
@@ -201,7 +270,7 @@ function judgeStep({ clusterId: id, clusterName, takenAt, until, images }: Prepa
       const { database, backups } = services.catalog;
       const tried = images.map((image) => ({
         name: image.name,
-        ...context.outputOf(`verify_backup/${stepKey(image)}`, verdict),
+        ...context.outputOf(pathOf(decided, image), verdict),
       }));
       const failed = tried.filter(({ error }) => error !== '');
       const reasons = failed.map((one) => `${one.name}: ${one.error}`).join('; ');

@@ -10,8 +10,7 @@ import { backupEntries, logicalBackupParas } from './backup-parameters.ts';
 import { logicalBackupPrepared, type LogicalBackupPrepared } from './backup-prepared.ts';
 import { recordBeginning, recordCopies } from './backup-records.ts';
 import { storedTables, storeTablesStep } from './store-tables-step.ts';
-
-const clusterMs = 48 * 3_600_000;
+import { stalledMs } from '../../../../base/core/progress.ts';
 
 /** Jobs under this lock copy tables of the cluster. */
 export const tableCopiesLock = (cluster: number): string => `tables:${String(cluster)}`;
@@ -24,6 +23,7 @@ export const logicalBackup = defineMission<Services>()({
   jobType: 'logical_backup',
   aliases: [],
   touches: 'named clusters',
+  priority: 'background',
   summary: 'Store copies of tables as SQL text, once or every day',
   paras: logicalBackupParas,
   prepared: logicalBackupPrepared,
@@ -94,7 +94,7 @@ const backUpCluster = ({ clusterId: id }: LogicalBackupPrepared): Step<Services>
     key: 'cluster',
     title: 'make the first backup of the cluster',
     weight: 10,
-    deadlineMs: clusterMs,
+    deadlineMs: stalledMs,
     jobType: 'manual_backup_cluster',
     paras: () => ({ cluster_id: String(id) }),
   });

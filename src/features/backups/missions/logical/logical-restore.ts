@@ -35,12 +35,12 @@ import {
   type RestoredItem,
 } from './prepared.ts';
 import { primaryTimeNote, primaryTimeOf } from '../restore/primary-time.ts';
+import { stalledMs } from '../../../../base/core/progress.ts';
 
 /** Output of the step that restores the temporary cluster; null in jobs of earlier versions. */
 const restoredShards = Type.Union([UsedShards, Type.Null()]);
 
 const createMs = 1_800_000;
-const restoreMs = 48 * 3_600_000;
 
 /**
  * Restores single tables. It restores their cluster into a temporary one, copies the tables from there and
@@ -174,7 +174,7 @@ function momentSteps(
       key: 'restore',
       title: `restore the cluster as it was at ${time}`,
       weight: 10,
-      deadlineMs: restoreMs,
+      deadlineMs: stalledMs,
       jobType: 'cluster_restore',
       paras: (context) => ({
         src_cluster_id: String(source),

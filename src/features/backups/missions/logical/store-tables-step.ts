@@ -18,10 +18,9 @@ import {
 } from '../../../../control/missions/clusters/compute-session.ts';
 import type { LogicalBackupPrepared, StoredEntry } from './backup-prepared.ts';
 import { tablesOf, type FoundTable } from './restored-tables.ts';
+import { stalledMs } from '../../../../base/core/progress.ts';
 
 const noSuchDatabase = '3D000';
-/** In ms; long enough for very large tables. */
-const deadlineMs = 48 * 3_600_000;
 
 /** For failovers and restarts. */
 const retry: RetryPolicy = { attempts: 4, firstDelayMs: 2000, maximumDelayMs: 30_000, isPassing: () => true };
@@ -43,7 +42,7 @@ export function storeTablesStep(
     key,
     title: `store ${entry.tables}`,
     weight: 4,
-    deadlineMs,
+    deadlineMs: stalledMs,
     retry,
     async run(context) {
       const comp = await servingComputeNode(context, clusterId(prepared.clusterId));

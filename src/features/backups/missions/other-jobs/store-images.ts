@@ -14,9 +14,7 @@ import {
   stepPaths,
   type AddShardsPrepared,
 } from '../../../../control/missions/add-shards/prepared.ts';
-
-/** In ms; the shards have only the mirrored tables. */
-const deadlineMs = 24 * 3_600_000;
+import { stalledMs } from '../../../../base/core/progress.ts';
 
 /**
  * A cluster with backups stores images of its new shards before they get tables, so that every later time can be
@@ -27,7 +25,7 @@ export function storeImages(prepared: AddShardsPrepared): Step<Services> {
     kind: 'step',
     key: 'image',
     title: 'add the shards to the backup',
-    deadlineMs,
+    deadlineMs: stalledMs,
     async run(context) {
       const { database, backups } = context.services.catalog;
       const [newest] = await database.read((sql) => backups.list(sql, prepared.clusterId), context.signal);

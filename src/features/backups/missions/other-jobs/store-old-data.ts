@@ -9,11 +9,9 @@ import type { Services } from '../../../../control/jobs/services.ts';
 import { requirePlace, sealedPlace } from '../backup/place.ts';
 import { storeRetry } from '../backup/store-steps.ts';
 import type { RebuildingNode } from '../../../../control/missions/rebuild-node/prepared.ts';
+import { stalledMs } from '../../../../base/core/progress.ts';
 
 type Context = StepContext<Services>;
-
-/** In ms; long enough for very large shards. */
-const deadlineMs = 48 * 3_600_000;
 
 /** Stops the node and stores its data. If this fails, the job ends and the node is started again. */
 export function backupOldData(order: OldDataOrder): Step<Services> {
@@ -23,7 +21,7 @@ export function backupOldData(order: OldDataOrder): Step<Services> {
     key: 'backup_old_data',
     title: `store the old data of ${colonAddress(node)} in ${backup.storage}`,
     weight: 8,
-    deadlineMs,
+    deadlineMs: stalledMs,
     retry: storeRetry,
     async run(context) {
       const { services, signal } = context;

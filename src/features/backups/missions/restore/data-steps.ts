@@ -15,9 +15,8 @@ import { Cut } from './past-of-cluster.ts';
 import { onlyIf, placementOf } from './placement.ts';
 import { keyOf, stepPaths, type RestoredShard, type RestorePrepared } from './prepared.ts';
 import { copyToReplicas, resetShard, restartReplication, takeOut } from './reset-shard.ts';
+import { stalledMs } from '../../../../base/core/progress.ts';
 
-/** In ms; long enough for very large shards. */
-const restoreDeadlineMs = 48 * 3_600_000;
 const emptyDeadlineMs = 600_000;
 
 /** Each attempt fetches all data again, so errors of the request or of the stored data end the job at once. */
@@ -69,7 +68,7 @@ export function fetchStep(prepared: RestorePrepared, shard: RestoredShard): Step
     key: `shard_${String(shard.id)}`,
     title: `fetch the data for ${shard.name}`,
     weight: 10,
-    deadlineMs: restoreDeadlineMs,
+    deadlineMs: stalledMs,
     retry: restoreRetry,
     async run(context) {
       const { services, signal } = context;

@@ -19,8 +19,8 @@ import { Cut, pastOfCluster } from './past-of-cluster.ts';
 import { candidatesOf, place, placementOf } from './placement.ts';
 import { keyOf, restoredImage, stepPaths, type RestorePrepared } from './prepared.ts';
 import { primaryTimeNote, readPrimaryTime } from './primary-time.ts';
+import { stalledMs } from '../../../../base/core/progress.ts';
 
-const deadlineMs = 24 * 3_600_000;
 const adoptDeadlineMs = 600_000;
 
 const operationKey = ({ jobId }: Context, purpose: string): string => `restore-${String(jobId)}-${purpose}`;
@@ -76,7 +76,7 @@ export function cutStep(prepared: RestorePrepared): Step<Services> {
     key: 'cut',
     title: 'read the metadata of that moment',
     weight: 2,
-    deadlineMs,
+    deadlineMs: stalledMs,
     retry: restoreRetry,
     async run(context) {
       const {
@@ -118,7 +118,7 @@ export function endInDoubtStep(prepared: RestorePrepared): Step<Services> {
     key: 'settle',
     title: 'end prepared transactions',
     weight: 2,
-    deadlineMs,
+    deadlineMs: stalledMs,
     retry: restartRetry,
     async run(context) {
       const { services, signal } = context;

@@ -12,7 +12,7 @@ import {
 } from '../../../../base/engines/postgres/connection.ts';
 import { settingsStatement } from '../../../../base/engines/postgres/session-settings.ts';
 import { deadlineError, EngineSqlError, sqlError } from '../../../../base/engines/sql-error.ts';
-import type { SqlSession } from '../../../../base/engines/sql.ts';
+import type { SqlSession, OnServer } from '../../../../base/engines/sql.ts';
 import { unseal } from '../../../../base/core/trust/seal.ts';
 import { SourceAddress, sourceUrl, type SslMode } from '../../../../base/core/imports/source-address.ts';
 
@@ -174,7 +174,8 @@ export async function withSource<T>(
   const link = await openSource(address, signal, options);
   try {
     const limited = { ...address, statementTimeoutMs: options.statementTimeoutMs ?? statementTimeoutMs };
-    return await run(new PostgresSession(limited, signal, link), link);
+    const beside: OnServer = (watching, work) => withSource(address, watching, work);
+    return await run(new PostgresSession(limited, signal, link, beside), link);
   } finally {
     closePostgres(link);
   }

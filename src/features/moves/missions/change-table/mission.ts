@@ -27,6 +27,7 @@ export const changeTable = defineMission<Services>()({
   jobType: 'change_table',
   aliases: [],
   touches: 'named clusters',
+  priority: 'urgent',
   summary: 'Follow a long ALTER TABLE or CREATE INDEX; the manager starts this job by itself',
   paras,
   prepared: ChangePrepared,

@@ -5,6 +5,7 @@ import { awaitSmallLag } from './follow-changes.ts';
 import { calmMs, mayPass, unfollow } from './follower.ts';
 import { followingOf, type Move } from './move.ts';
 import { endPause, isPaused, pausedNote } from './unless-paused.ts';
+import { allowRepairs } from '../../../../control/missions/shared-locks.ts';
 
 /** In ms; how soon a changed cutover is noticed. */
 const pollMs = 1000;
@@ -14,7 +15,7 @@ export async function awaitCutover(context: Context, move: Move): Promise<void> 
   let noted: string | null = null;
   for (;;) {
     const wish = await whyNotNow(context, move);
-    const [repair] = context.allowRepairs(wish !== null);
+    const [repair] = allowRepairs(context, wish !== null);
     const reason =
       wish ?? (repair === undefined ? null : `applications are switched after job ${String(repair)}`);
     if (reason === null) break;

@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import Value, { Check } from 'typebox/value';
-import { isInUse, underscoreAddress } from '../../../../base/core/model.ts';
+import { isInUse, underscoreAddress, colonAddress, type StorageNode } from '../../../../base/core/model.ts';
 import { executedGtids } from '../../../../base/engines/mysql/replication/gtid.ts';
 import { filesOfTables, holdStill } from '../../../../base/engines/mysql/table-copies.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
@@ -8,8 +8,15 @@ import { chooseSource } from '../../../../control/missions/nodes/clone-source.ts
 import { fileOf, keyAt, onceAt, requireGtids } from './define-copies.ts';
 import { shardsOf, type Move } from './move.ts';
 import type { Copied } from './prepared.ts';
+import { whileWatching } from '../../../../base/core/abort.ts';
+import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import { bytesOf } from './way.ts';
 
-const deadlineMs = 24 * 3_600_000;
+const shortestPassMs = 24 * 3_600_000;
+/** The permission to read the files lasts for a copy at this speed, which is half of the lowest limit. */
+const slowestBytesPerMs = 500;
+const lookMs = 5000;
+const answerMs = 600_000;
 const kind = 'take-tables';
 const followSeconds = 60;
 const maximumDelay = 60;
@@ -21,15 +28,20 @@ const Slowness = Type.Object({ lagMs: Type.Number() });
  * Locks the tables on a replica while the nodes of the new shard copy their files. If somebody writes to the
  * tables meanwhile, the applier of the replica waits, but the replica still receives and acknowledges.
  */
-export async function copyFiles(context: Context, move: Move): Promise<Copied> {
+export async function copyFiles(
+  context: Context,
+  move: Move,
+): Promise<Copied & { readonly receivers: Receivers }> {
   const { services, signal } = context;
   const { prepared } = move;
   const { source, target } = await shardsOf(context, move);
   const written = await source.access.mysql(source.primary, signal, executedGtids);
   const wish = { except: [], allowPrimary: source.cluster.haMode === 'no_rep', maximumDelay };
   const from = await chooseSource(source, wish, signal);
-  const lags = new Map<number, number>();
-  const total = prepared.tables.reduce((sum, { bytes }) => sum + bytes, 0);
+  const nodes = target.nodes.filter(isInUse);
+  const receivers = new Set(await Promise.all(nodes.map((node) => dataOf(context, node))));
+  const seen = new Map<number, { readonly done: number; readonly lagMs: number }>();
+  const total = bytesOf(move.tables);
   return source.access.mysql(from, signal, async (session) => {
     await requireGtids(session, from, written, followSeconds);
     const files = await filesOfTables(session, move.tables);
@@ -45,30 +57,70 @@ export async function copyFiles(context: Context, move: Move): Promise<Copied> {
       ),
       bytesPerSecond: prepared.bytesPerSecond,
     };
-    const pass = services.agents.of(from).permitTableFiles(from.instanceId, deadlineMs);
-    const taken = await Promise.all(
-      target.nodes.filter(isInUse).map((node) =>
-        onceAt(context, node, {
-          kind,
-          request: {
-            instanceId: node.instanceId,
-            sealedPass: services.agents.of(node).seal('table-pass', JSON.stringify(pass)),
-            ...request,
-          },
-          // All nodes copy the same files at about the same speed, so one of them is enough for the
-          // progress.
-          onProgress({ doing, done, facts }) {
-            lags.set(node.id, Check(Slowness, facts) ? facts.lagMs : 0);
-            context.work({ doing, done, total, lagMs: Math.max(...lags.values()) });
-          },
-        }),
-      ),
+    const pass = services.agents
+      .of(from)
+      .permitTableFiles(from.instanceId, shortestPassMs + Math.ceil(total / slowestBytesPerMs));
+    const look = async (watching: AbortSignal): Promise<void> => {
+      // The server would end an idle session after eight hours, and with it the locks.
+      await session.query('DO 1', { timeoutMs: answerMs });
+      await requireReceivers({ ...context, signal: watching }, move, receivers).catch((error: unknown) => {
+        // A long copy must survive a restart of an agent or of the metadata server.
+        if (error instanceof NewReceiver) throw error;
+      });
+    };
+    const take = (working: AbortSignal) =>
+      Promise.all(
+        nodes.map((node) =>
+          onceAt({ ...context, signal: working }, node, {
+            kind,
+            request: {
+              instanceId: node.instanceId,
+              sealedPass: services.agents.of(node).seal('table-pass', JSON.stringify(pass)),
+              ...request,
+            },
+            onProgress({ doing, done, facts }) {
+              seen.set(node.id, { done, lagMs: Check(Slowness, facts) ? facts.lagMs : 0 });
+              const all = [...seen.values()];
+              const lagMs = Math.max(...all.map((one) => one.lagMs));
+              context.work({ doing, done: Math.min(...all.map((one) => one.done)), total, lagMs });
+            },
+          }),
+        ),
+      );
+    const taken = await whileWatching({ signal, everyMs: lookMs, look }, take).catch(
+      async (error: unknown) => {
+        // The next attempt may be hours away, and ends what cannot be ended now.
+        if (!signal.aborted) await Promise.allSettled([endCopyOfFiles(context, move)]);
+        throw error;
+      },
     );
     // Fails if the server has released the tables in the meantime; the copy is not consistent then.
     await release();
     const bytes = taken.reduce((sum: number, one) => sum + Value.Parse(Taken, one).bytes, 0);
-    return { bytes, gtids, from: underscoreAddress(from) };
+    return { bytes, gtids, from: underscoreAddress(from), receivers };
   });
+}
+
+/** The nodes that have got the files: see `dataOf`. */
+type Receivers = ReadonlySet<string>;
+
+class NewReceiver extends KlusterError {}
+
+/** Differs after a rebuild, and after a restart, which may set the files aside (`hide-copies.ts`). */
+async function dataOf({ services, signal }: Context, node: StorageNode): Promise<string> {
+  const { pid, remadeBy } = await services.agents.of(node).instance(node.instanceId, { signal });
+  return [node.id, pid, remadeBy].join();
+}
+
+/** @throws KlusterError metadata (temporary) if a node of the new shard may lack the files */
+export async function requireReceivers(context: Context, move: Move, receivers: Receivers): Promise<void> {
+  const { target } = await shardsOf(context, move);
+  for (const node of target.nodes.filter(isInUse))
+    if (!receivers.has(await dataOf(context, node)))
+      throw new NewReceiver(
+        'metadata',
+        `${colonAddress(node)} was added, rebuilt or restarted while the files were copied`,
+      );
 }
 
 /** Ends copies that still run, because the agents delete the files only after them. */

@@ -7,14 +7,17 @@ import type { Step } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { moveRetry } from './follower.ts';
-import { copyFiles, endCopyOfFiles } from './copy-files.ts';
+import { copyFiles, endCopyOfFiles, requireReceivers } from './copy-files.ts';
 import { copyRows, endCopyOfRows } from './copy-rows.ts';
-import { dropCopies, makeCopies } from './define-copies.ts';
-import { moveOf, shardsOf, type Move } from './move.ts';
+import { dropCopies, makeCopies, awaitReplicas } from './define-copies.ts';
+import { moveOf, shardsOf, type Move, placeholderOf, sharingBeforeImage } from './move.ts';
 import { isPhysical, type Copied } from './prepared.ts';
 import { endPause, unlessPaused } from './unless-paused.ts';
+import { stalledMs } from '../../../../base/core/progress.ts';
+import { besideOthers, repairsAndBackups, shareOnly } from '../../../../control/missions/shared-locks.ts';
+import { noSharing } from '../../../../control/jobs/lock-queue.ts';
+import { quoteTable } from '../../../../base/engines/mysql/session/quote.ts';
 
-const deadlineMs = 24 * 3_600_000;
 /** An agent may have been restarted meanwhile. */
 const attemptsWithFiles = 3;
 const reason = 'rows are copied, because the machines of the new shard cannot get files from the old one';
@@ -27,15 +30,11 @@ export function copyTables(prepared: ExpandPrepared): Step<Services> {
     key: 'copy',
     title: `copy the ${what} of the tables`,
     weight: 10,
-    deadlineMs,
+    deadlineMs: stalledMs,
     retry: moveRetry,
     async run(context) {
       const move = moveOf(context, prepared);
-      const copied = await unlessPaused(
-        context,
-        (own) => (isPhysical(prepared) ? filesOrRows(own, move) : copyRows(own, move)),
-        () => endCopy(context, move),
-      );
+      const copied = isPhysical(prepared) ? await filesOrRows(context, move) : await rows(context, move);
       const { database } = context.services.catalog;
       await database.write((sql) => setMoveStage(sql, move.job, 'transmitted'), context.signal);
       return { ...copied };
@@ -47,6 +46,40 @@ export function copyTables(prepared: ExpandPrepared): Step<Services> {
   };
 }
 
+const pausable = <T>(
+  context: Context,
+  move: Move,
+  copy: (context: Context, move: Move) => Promise<T>,
+): Promise<T> =>
+  unlessPaused(
+    context,
+    (own) => copy(own, move),
+    () => endCopy(context, move),
+  );
+
+const rows = (context: Context, move: Move): Promise<Copied> =>
+  besideOthers(context, repairsAndBackups, () => pausable(context, move, copyRows));
+
+async function files(context: Context, move: Move): Promise<Copied> {
+  await makePlaceholder(context, move);
+  return besideOthers(context, sharingBeforeImage(move.prepared), async () => {
+    const { receivers, ...copied } = await pausable(context, move, copyFiles);
+    // Nothing may copy the new shard, or change its nodes, from the following check until the end of the import.
+    await shareOnly(context, { repairs: true, backups: false });
+    await shareOnly(context, noSharing);
+    await requireReceivers(context, move, receivers);
+    return copied;
+  });
+}
+
+async function makePlaceholder(context: Context, move: Move): Promise<void> {
+  const { target } = await shardsOf(context, move);
+  await target.access.mysql(target.primary, context.signal, (session) =>
+    session.query(`CREATE TABLE IF NOT EXISTS ${quoteTable(placeholderOf(move))} (nothing int PRIMARY KEY)`),
+  );
+  await awaitReplicas(context, target);
+}
+
 async function endCopy(context: Context, move: Move): Promise<void> {
   if (isPhysical(move.prepared)) await endCopyOfFiles(context, move);
   await endCopyOfRows(context, move);
@@ -56,7 +89,7 @@ async function filesOrRows(context: Context, move: Move): Promise<Copied> {
   const { database } = context.services.catalog;
   if ((await database.read((sql) => wayOfMove(sql, move.job), context.signal)) === 'physical') {
     try {
-      return await copyFiles(context, move);
+      return await files(context, move);
     } catch (error) {
       if (context.attempt < attemptsWithFiles || !(await areApart(context, move, error))) throw error;
     }
@@ -64,8 +97,9 @@ async function filesOrRows(context: Context, move: Move): Promise<Copied> {
     await database.write((sql) => copyRowsInstead(sql, move.job), context.signal);
     await context.note(reason);
   }
+  await shareOnly(context, noSharing);
   await makeRoomForRows(context, move);
-  return { ...(await copyRows(context, move)), reason };
+  return { ...(await rows(context, move)), reason };
 }
 
 /** Replaces the copies that wait for files by empty tables. An earlier attempt may have done it, and copied rows. */

@@ -7,11 +7,11 @@ import { executedGtids, waitForGtids } from '../../../../base/engines/mysql/repl
 import {
   dropTables,
   expectFiles,
-  hasFormerColumns,
   linkCopies,
   makeEmptyCopy,
   rebuildTable,
   unlinkTables,
+  withFormerColumns,
 } from '../../../../base/engines/mysql/table-copies.ts';
 import type { SqlSession } from '../../../../base/engines/sql.ts';
 import type { Step } from '../../../../control/jobs/plan.ts';
@@ -20,15 +20,20 @@ import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { failoverRetry } from '../../../../control/missions/nodes/instances.ts';
 import type { NodePlace, ShardNow } from '../../../../control/missions/nodes/shard-now.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
-import { moveOf, shardsOf, type Move } from './move.ts';
+import { moveOf, shardsOf, type Move, placeholderOf, sharingBeforeImage } from './move.ts';
 import { closeFormerWays } from './way-back.ts';
 import { tableText } from '../../../../control/queries/tables/tables-to-move.ts';
 import { isPhysical } from './prepared.ts';
 import type { Way } from './way.ts';
+import { stalledMs } from '../../../../base/core/progress.ts';
+import { trackApplier } from '../../../../base/engines/mysql/replication/applier-progress.ts';
+import { GtidSet } from '../../../../base/core/gtid-set.ts';
+import { until } from '../../../../base/core/timing.ts';
+import { besideOthers } from '../../../../control/missions/shared-locks.ts';
 
-/** In ms; changing a large table rebuilds it, which takes long. */
-const deadlineMs = 24 * 3_600_000;
-const followSeconds = 3600;
+/** In ms without progress. */
+const followMs = 3_600_000;
+const roundSeconds = 5;
 
 /** Creates the tables on the new shard, empty. If files are copied, without data files. */
 export function defineCopies(prepared: ExpandPrepared): Step<Services> {
@@ -36,12 +41,16 @@ export function defineCopies(prepared: ExpandPrepared): Step<Services> {
     kind: 'step',
     key: 'define',
     title: 'define the tables at the new shard',
-    deadlineMs,
+    deadlineMs: stalledMs,
     retry: failoverRetry,
     async run(context) {
       const move = moveOf(context, prepared);
       await announceMove(context, move);
-      if (isPhysical(prepared)) await rebuildForFiles(context, move);
+      if (isPhysical(prepared)) {
+        await besideOthers(context, sharingBeforeImage(prepared), () => rebuildForFiles(context, move));
+        // No image may be taken while the files of the copies are discarded.
+        await besideOthers(context, { repairs: true, backups: false }, () => Promise.resolve());
+      }
       await makeCopies(context, move, isPhysical(prepared) ? 'physical' : 'logical');
       const { database } = context.services.catalog;
       await database.write((sql) => setMoveStage(sql, move.job, 'dumped'), context.signal);
@@ -59,7 +68,7 @@ export function defineCopies(prepared: ExpandPrepared): Step<Services> {
 /** Also deletes files that were not imported. */
 export async function dropCopies(context: Context, move: Move): Promise<void> {
   const { target } = await shardsOf(context, move);
-  const gone = [...move.tables.map(({ copy }) => copy), move.forward.position];
+  const gone = [...move.tables.map(({ copy }) => copy), move.forward.position, placeholderOf(move)];
   await target.access.mysql(target.primary, context.signal, (session) => dropTables(session, gone));
   if (!isPhysical(move.prepared)) return;
   await awaitReplicas(context, target);
@@ -69,15 +78,19 @@ export async function dropCopies(context: Context, move: Move): Promise<void> {
 /** Rebuilds tables whose files another server could not import. */
 async function rebuildForFiles(context: Context, move: Move): Promise<void> {
   const { source } = await shardsOf(context, move);
-  await source.access.mysql(source.primary, context.signal, async (session) => {
-    for (const table of move.tables) {
-      if (!(await hasFormerColumns(session, table))) continue;
-      await context.note(
-        `${tableText(table)} is rebuilt first, because it has dropped or added columns in its files`,
-      );
-      await atTable(table, () => rebuildTable(session, table));
-    }
-  });
+  const tables = await source.access.mysql(source.primary, context.signal, (session) =>
+    withFormerColumns(session, move.tables),
+  );
+  for (const table of tables) {
+    await context.note(
+      `${tableText(table)} is rebuilt first, because it has dropped or added columns in its files`,
+    );
+    await source.access.mysql(source.primary, context.signal, (session) =>
+      atTable(table, () => rebuildTable(session, table)),
+    );
+  }
+  // The files come from a replica, which needs as long again.
+  if (tables.length > 0) await awaitReplicas(context, source);
 }
 
 /** Creates the empty copies. Earlier ones are replaced. */
@@ -122,11 +135,15 @@ export async function awaitReplicas(
 ): Promise<void> {
   const executed = await access.mysql(primary, signal, executedGtids);
   await Promise.all(
-    nodes
-      .filter(isInUse)
-      .map((node) =>
-        access.mysql(node, signal, (session) => requireGtids(session, node, executed, followSeconds)),
-      ),
+    nodes.filter(isInUse).map((node) =>
+      access.mysql(node, signal, (session) => {
+        const track = trackApplier(signal, GtidSet.parse(executed));
+        return until(signal, followMs, `${colonAddress(node)} to catch up`, async () => {
+          await track(session);
+          return (await waitForGtids(session, executed, roundSeconds)) || 'it is too far behind its primary';
+        });
+      }),
+    ),
   );
 }
 

@@ -6,7 +6,9 @@ import type { Services } from '../../../../control/jobs/services.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { follow, followFacts, mayPass, unfollow, type FollowFacts, type Following } from './follower.ts';
 import { followingOf, moveOf, type Move } from './move.ts';
+import { sharedStep, repairsAndBackups } from '../../../../control/missions/shared-locks.ts';
 
+/** In ms in which the lag reaches no new minimum. Applications may write faster than it is copied for days. */
 const deadlineMs = 7 * 24 * 3_600_000;
 /** In ms; applications wait for the remaining lag during the switch. */
 const smallLagMs = 500;
@@ -22,7 +24,7 @@ const patienceMs = 120_000;
  * Applies the changes of applications to the copies until the lag is small, and continues in the background.
  */
 export function followChanges(prepared: ExpandPrepared): Step<Services> {
-  return {
+  return sharedStep(repairsAndBackups, {
     kind: 'step',
     key: 'follow',
     title: 'copy the changes made meanwhile',
@@ -38,7 +40,7 @@ export function followChanges(prepared: ExpandPrepared): Step<Services> {
     async undo(context) {
       await unfollow(context, await followingOf(context, moveOf(context, prepared)));
     },
-  };
+  });
 }
 
 /**

@@ -1,28 +1,32 @@
 import type { ExpandPrepared } from '../../../../control/catalog/moves/move-plan.ts';
 import { setMoveStage } from '../../catalog/table-moves.ts';
 import { atTable } from '../../../../base/engines/mysql/at-table.ts';
-import { importTable, linkCopies } from '../../../../base/engines/mysql/table-copies.ts';
+import { importTable, linkCopies, dropTables } from '../../../../base/engines/mysql/table-copies.ts';
 import { storePosition } from '../../engines/mysql/row-applier.ts';
 import type { Step } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import { failoverRetry } from '../../../../control/missions/nodes/instances.ts';
 import { awaitReplicas, dropFiles } from './define-copies.ts';
-import { moveOf, shardsOf } from './move.ts';
+import { moveOf, shardsOf, placeholderOf } from './move.ts';
 import { copied, isPhysical, stepPaths } from './prepared.ts';
-
-const deadlineMs = 24 * 3_600_000;
+import { stalledMs } from '../../../../base/core/progress.ts';
+import { sharedStep, repairsAndBackups } from '../../../../control/missions/shared-locks.ts';
 
 /**
  * The primary imports the table files. Each replica imports its own copy when it executes the replicated
  * statement. Copied rows need no import.
  */
 export function importFiles(prepared: ExpandPrepared): Step<Services> {
-  return {
+  // Neither a clone nor an image of the new shard has the files that wait for their import.
+  const sharing = isPhysical(prepared)
+    ? { repairs: true, exceptShard: prepared.target, backups: false }
+    : repairsAndBackups;
+  return sharedStep(sharing, {
     kind: 'step',
     key: 'import',
     title: isPhysical(prepared) ? 'import the files at the new shard' : 'connect the copies by foreign keys',
     weight: 5,
-    deadlineMs,
+    deadlineMs: stalledMs,
     retry: failoverRetry,
     async run(context) {
       const move = moveOf(context, prepared);
@@ -36,6 +40,7 @@ export function importFiles(prepared: ExpandPrepared): Step<Services> {
         // First, because it ends copies of rows that were given up.
         await storePosition(session, move.forward.position, gtids);
         for (const table of move.tables) await atTable(table, () => importTable(session, table.copy));
+        if (isPhysical(prepared)) await dropTables(session, [placeholderOf(move)]);
         await source.access.mysql(source.primary, context.signal, (there) =>
           linkCopies(there, session, copies),
         );
@@ -48,5 +53,5 @@ export function importFiles(prepared: ExpandPrepared): Step<Services> {
       await database.write((sql) => setMoveStage(sql, move.job, 'loaded'), context.signal);
       return null;
     },
-  };
+  });
 }

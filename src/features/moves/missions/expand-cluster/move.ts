@@ -9,6 +9,7 @@ import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { readShard, type ShardNow } from '../../../../control/missions/nodes/shard-now.ts';
 import type { Following } from './follower.ts';
 import type { RoutedCluster } from '../../catalog/table-moves.ts';
+import type { Sharing } from '../../../../control/jobs/lock-queue.ts';
 
 /** A table with its names during the move. */
 export interface TableOnTheWay extends MovingTable {
@@ -124,4 +125,22 @@ export const routedCluster = ({ prepared }: PlannedMove, superuser: string): Rou
   name: prepared.clusterName,
   token: prepared.token,
   superuser,
+});
+
+/**
+ * An empty table beside the copies that wait for files. Without any file, their database would have no directory in a clone or an
+ * image, and the later statements of the move would fail there.
+ */
+export const placeholderOf = ({ job }: PlannedMove): TableName => ({
+  database: copiesDatabase,
+  table: `m${String(job)}_placeholder`,
+});
+
+/**
+ * While data arrive that no binary log has. A backup of this time lacks them, and the step `image` adds them later. A cluster
+ * without a backup has no such step, so its first backup waits.
+ */
+export const sharingBeforeImage = ({ backup }: ExpandPrepared): Sharing => ({
+  repairs: true,
+  backups: backup !== null,
 });

@@ -1,6 +1,7 @@
-import { linkedSignal } from '../../../../base/core/abort.ts';
+import { whileWatching } from '../../../../base/core/abort.ts';
 import { sleep } from '../../../../base/core/timing.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
+import { reportProgress } from '../../../../base/core/progress.ts';
 
 /** In ms; how soon `pause_move` and `resume_move` are noticed. */
 const pollMs = 1000;
@@ -36,7 +37,11 @@ export async function unlessPaused<T>(
     if (await isPaused(context)) {
       await stop();
       await context.note(pausedNote);
-      while (await isPaused(context)) await sleep(pollMs, context.signal);
+      while (await isPaused(context)) {
+        // A pause is no hang.
+        reportProgress(context.signal);
+        await sleep(pollMs, context.signal);
+      }
       await context.note('the move goes on');
     }
     const outcome = await untilPaused(context, work);
@@ -50,26 +55,16 @@ async function untilPaused<T>(
   context: Context,
   work: (context: Context) => Promise<T>,
 ): Promise<{ readonly result: T } | 'paused'> {
-  const linked = linkedSignal(context.signal);
-  const own = { ...context, signal: linked.signal };
   const paused = new Error('the move is paused');
-  const watch = async (): Promise<void> => {
-    do await sleep(pollMs, own.signal);
-    while (
-      // A long copy must survive a restart of the metadata server. The end of the step shows a lasting fault.
-      !(await isPaused(own).catch(() => false))
-    );
-    throw paused;
+  const look = async (signal: AbortSignal): Promise<void> => {
+    // A long copy must survive a restart of the metadata server. The end of the step shows a lasting fault.
+    if (await isPaused({ ...context, signal }).catch(() => false)) throw paused;
   };
-  const watching = watch().catch((reason: unknown) => linked.abort(reason));
   try {
-    return { result: await work(own) };
+    const watch = { signal: context.signal, everyMs: pollMs, look };
+    return { result: await whileWatching(watch, (signal) => work({ ...context, signal })) };
   } catch (error) {
-    if (linked.signal.reason === paused) return 'paused';
+    if (error === paused) return 'paused';
     throw error;
-  } finally {
-    linked.abort(new Error('the work has ended'));
-    linked.release();
-    await watching;
   }
 }

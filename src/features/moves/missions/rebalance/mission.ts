@@ -5,10 +5,9 @@ import type { Services } from '../../../../control/jobs/services.ts';
 import { childJob } from '../../../../control/missions/child-job.ts';
 import { rebalanceParas } from './parameters.ts';
 import { planMoves, rebalancePrepared } from './plan-moves.ts';
+import { stalledMs } from '../../../../base/core/progress.ts';
 
 const admitMs = 20_000;
-/** In ms, per move. */
-const deadlineMs = 7 * 24 * 3_600_000;
 
 /**
  * Each move is a separate job that can be reversed. Finished moves stay if a later one fails or is cancelled.
@@ -39,7 +38,7 @@ export const rebalance = defineMission<Services>()({
         childJob({
           key: `move_${String(index + 1)}`,
           title: `move ${tables.join(', ')} from shard ${String(from)} to ${String(to)}`,
-          deadlineMs,
+          deadlineMs: stalledMs,
           jobType: 'expand_cluster',
           paras: () => ({
             cluster_id: cluster,

@@ -14,6 +14,8 @@ import {
 } from '../../../../control/missions/nodes/life-cycle.ts';
 import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
 import type { SplitPrepared } from './prepared.ts';
+import { sharedStep } from '../../../../control/missions/shared-locks.ts';
+import { sharingBeforeImage } from '../expand-cluster/move.ts';
 
 /** Maximum lag in seconds of a replica that is copied; if all lag more, the primary is copied. */
 const maximumDelay = 15;
@@ -51,21 +53,24 @@ function firstNode(prepared: SplitPrepared, order: ShardOrder): JoiningNode {
 export function cloneSteps(prepared: SplitPrepared, order: ShardOrder): readonly Step<Services>[] {
   const node = firstNode(prepared, order);
   const { sourceName: source } = prepared;
+  const sharing = sharingBeforeImage(prepared.move);
+  // A server makes one copy at a time, so a backup needs another node.
+  const whileCloning = { ...sharing, backups: sharing.backups && order.nodes.length > 1 };
   return [
-    {
+    sharedStep(whileCloning, {
       ...fillStep({ key: 'clone', title: `copy the data of ${source}` }, node),
       retry: cloneRetry,
-    },
-    {
+    }),
+    sharedStep(sharing, {
       ...followStep({ key: 'catch_up', title: `catch up with ${source}` }, node),
       retry: failoverRetry,
-    },
+    }),
   ];
 }
 
 /** Copies the divided data to the other nodes of the new shard. */
 export function spreadStep(prepared: SplitPrepared, order: ShardOrder): Step<Services> {
-  return {
+  return sharedStep(sharingBeforeImage(prepared.move), {
     kind: 'step',
     key: 'spread',
     title: `copy the data to the other nodes of ${order.name}`,
@@ -83,5 +88,5 @@ export function spreadStep(prepared: SplitPrepared, order: ShardOrder): Step<Ser
       }
       return null;
     },
-  };
+  });
 }

@@ -39,8 +39,8 @@ import { tableText } from '../../../../control/queries/tables/tables-to-move.ts'
 import { failoverRetry, restartRetry } from '../../../../control/missions/nodes/instances.ts';
 import { readShard, type ShardNow } from '../../../../control/missions/nodes/shard-now.ts';
 import { clonedFrom, splitPaths, type SplitPrepared } from './prepared.ts';
+import { stalledMs } from '../../../../base/core/progress.ts';
 
-const deadlineMs = 24 * 3_600_000;
 const settleMs = 600_000;
 const namesShown = 20;
 /** ER_LOCK_WAIT_TIMEOUT. */
@@ -55,7 +55,7 @@ export function detachStep(prepared: SplitPrepared, order: ShardOrder): Step<Ser
     kind: 'step',
     key: 'copy',
     title: `end the replication from ${prepared.sourceName}`,
-    deadlineMs,
+    deadlineMs: stalledMs,
     retry: restartRetry,
     async run(context) {
       const { services, signal } = context;
@@ -118,7 +118,7 @@ export function divideStep(prepared: SplitPrepared, order: ShardOrder): Step<Ser
     kind: 'step',
     key: 'divide',
     title: `keep only ${listOf(prepared)}`,
-    deadlineMs,
+    deadlineMs: stalledMs,
     retry: failoverRetry,
     async run(context) {
       const { services, signal, faultPoint } = context;

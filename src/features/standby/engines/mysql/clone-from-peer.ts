@@ -21,6 +21,7 @@ import {
   serverArchitecture,
   setComparedValues,
 } from '../../../../base/engines/mysql/replication/clone-conditions.ts';
+import { longestStatementMs } from '../../../../base/engines/long-statement.ts';
 
 export interface PeerClone {
   /** The server that receives the data. */
@@ -35,8 +36,8 @@ export interface PeerClone {
   }) => void;
 }
 
-/** In ms; for data of any size. */
-const cloneMs = 48 * 3_600_000;
+/** In ms; for a donor that is copied for somebody else. */
+const donorWaitMs = 48 * 3_600_000;
 /** In ms. MySQL itself continues a clone after a break of the network of up to five minutes. */
 const stallMs = 360_000;
 const lookMs = 500;
@@ -71,7 +72,7 @@ export async function requirePeerClone(
  */
 export async function cloneFromPeer(clone: PeerClone, signal: AbortSignal): Promise<void> {
   const { recipient, donor, directory, report } = clone;
-  const deadline = performance.now() + cloneMs;
+  const deadline = performance.now() + donorWaitMs;
   for (;;) {
     try {
       await attempt(clone, signal);
@@ -105,7 +106,7 @@ async function attempt(clone: PeerClone, signal: AbortSignal): Promise<void> {
       const values = await readComparedValues(held);
       await recipient.ask((session) => setComparedValues(session, values), running.signal);
       await recipient.ask(
-        (session) => cloneBeside(session, { ...clone, account: donor }, cloneMs),
+        (session) => cloneBeside(session, { ...clone, account: donor }, longestStatementMs),
         running.signal,
       );
     });

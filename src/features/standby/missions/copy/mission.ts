@@ -42,6 +42,7 @@ export const copyStandbyShards = defineMission<Services>()({
   jobType: copyShardsJob,
   aliases: [],
   touches: 'named clusters',
+  priority: 'urgent',
   summary: 'Give a standby cluster the shards of its primary cluster: add, copy again and delete shards',
   paras: copyShardsParas,
   prepared: copyShardsPrepared,

@@ -13,6 +13,7 @@ import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { definePeerCall, peerError } from '../../../../base/core/pairs/peer.ts';
 import { definePeerHandler } from '../pair/peer-handler.ts';
 import { peerOf, sideNow, type Scope } from '../pair/sides.ts';
+import { reportProgress } from '../../../../base/core/progress.ts';
 
 const Order = Type.Union([
   Type.Object({ jobType: Type.Literal('manualsw_rcr'), limitSeconds: Type.Integer() }),
@@ -78,7 +79,7 @@ export const jobHandler = definePeerHandler(jobCall, async (scope, { askingJob, 
   const id = found?.id ?? (await services.jobs.submit({ ...submission, userName: 'peer', idempotencyKey }));
   if (isCancelled) await cancelIfPossible(scope, id);
   try {
-    const job = await withDeadline(waitMs, signal, (bounded) => services.jobs.waitFor(id, bounded));
+    const job = await withDeadline(waitMs, signal, (bounded) => services.jobs.waitForChild(id, bounded));
     const error = job.error && { kind: job.error.kind, message: job.error.message };
     return { id, error, notes: [...job.notes], outputs: JSON.stringify(outputsOf(job)) };
   } catch (error) {
@@ -108,6 +109,8 @@ async function endOf(
     const peer = await peerOf(context, await sideNow(context, cluster));
     const answer = await peer.call(jobCall, { ...request, askingJob: context.jobId }, context.signal);
     if (answer !== 'runs') return answer;
+    // The steps of the other job have their own deadlines.
+    reportProgress(context.signal);
   }
 }
 

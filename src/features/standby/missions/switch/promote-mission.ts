@@ -314,6 +314,7 @@ export const promoteRcr = defineMission<Services>()({
   jobType: 'promote_rcr',
   aliases: [],
   touches: 'pair',
+  priority: 'urgent',
   summary: 'Make a standby the primary cluster after a disaster, or at a moment before a mistake',
   paras: promoteParas,
   prepared: Prepared,

@@ -246,6 +246,7 @@ export const returnRcr = defineMission<Services>()({
   jobType: 'return_rcr',
   aliases: [],
   touches: 'pair',
+  priority: 'urgent',
   summary:
     'Make a former primary cluster the standby after a promotion; its transactions that never arrived are saved',
   paras: returnParas,

@@ -1,0 +1,59 @@
+import { errorText } from '../../base/core/errors/kluster-error.ts';
+import type { JobId } from '../../base/core/ids.ts';
+import { reportProgress } from '../../base/core/progress.ts';
+import { sleep } from '../../base/core/timing.ts';
+import { noSharing, type Sharing } from '../jobs/lock-queue.ts';
+import type { Step, StepContext } from '../jobs/plan.ts';
+
+type Context = Pick<StepContext<unknown>, 'share' | 'signal' | 'note'>;
+
+const pollMs = 200;
+
+export const repairsAndBackups: Sharing = { repairs: true, backups: true };
+
+/**
+ * For a step that only waits: sets whether repairs and backups may start.
+ * @returns the repairs that are running
+ */
+export const allowRepairs = ({ share }: Context, isAllowed: boolean): readonly JobId[] =>
+  share(isAllowed ? repairsAndBackups : noSharing).repairs;
+
+/** Sets the sharing, and waits for the end of the running jobs that it excludes. */
+export async function shareOnly(context: Context, sharing: Sharing): Promise<void> {
+  for (let noted: JobId | undefined; ; await sleep(pollMs, context.signal)) {
+    const [other] = context.share(sharing).unwanted;
+    if (other === undefined) return;
+    if (other !== noted) await context.note(`waiting for the end of job ${String(other)}`);
+    noted = other;
+    // The steps of the other job have their own deadlines.
+    reportProgress(context.signal);
+  }
+}
+
+/**
+ * Runs long work while other jobs use the locks of its job. Work that fails beside a repair begins again after it, so repairs use
+ * up no attempts. No repair runs at the end.
+ */
+export async function besideOthers<T>(
+  context: Context,
+  sharing: Sharing,
+  work: () => Promise<T>,
+): Promise<T> {
+  for (;;) {
+    await shareOnly(context, sharing);
+    const { endedRepairs } = context.share(sharing);
+    const [outcome] = await Promise.allSettled([work()]);
+    if (outcome.status === 'rejected' && context.signal.aborted) throw outcome.reason;
+    // Without a repair nothing is shared any more: the work may have waited for the last backup.
+    if (context.share(noSharing).repairs.length > 0) await shareOnly(context, { ...sharing, repairs: false });
+    if (outcome.status === 'fulfilled') return outcome.value;
+    if (context.share(noSharing).endedRepairs === endedRepairs) throw outcome.reason;
+    await context.note(`the work begins again after a repair: ${errorText(outcome.reason)}`);
+  }
+}
+
+/** The same step, run with `besideOthers`. */
+export const sharedStep = <Services>(sharing: Sharing, step: Step<Services>): Step<Services> => ({
+  ...step,
+  run: (context) => besideOthers(context, sharing, () => step.run(context)),
+});

@@ -1,0 +1,94 @@
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { ownUser } from '../../../src/control/jobs/directory.ts';
+import { CatalogProbe } from '../../support/catalog/catalog-probe.ts';
+import { TestInstallation } from '../../support/installation.ts';
+import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
+import { timeAfterCommits } from '../../support/time-after-commits.ts';
+
+test(
+  'scheduled backups share an image of the metadata, which outlasts the cluster that has made it, and the installation',
+  { timeout: 900_000 },
+  async () => {
+    const path = join(await ownDirectory(), 'backups');
+    const time = await withInstallation(path, async (site) => {
+      const { installation, probe } = site;
+      const maker = await createCluster(site);
+      await installation.done('manual_backup_cluster', { cluster_id: maker });
+      const user = await createCluster(site);
+      await query(site, user, 'CREATE TABLE orders (id serial PRIMARY KEY)');
+      await query(site, user, 'INSERT INTO orders DEFAULT VALUES');
+      await asScheduled(site, 'manual_backup_cluster', user);
+      const images = await probe.rows(
+        "SELECT JSON_VALUE(images, '$[last].image') AS image, COUNT(*) AS backups FROM kluster_backups GROUP BY 1",
+      );
+      expect(images).toMatchObject([{ backups: 2 }]);
+      await Promise.all([maker, user].map((cluster) => asScheduled(site, 'verify_backup', cluster)));
+      const moment = await timeAfterCommits();
+
+      await installation.done('manual_backup_cluster', { cluster_id: maker });
+      await installation.done('delete_cluster', { cluster_id: maker });
+      return moment;
+    });
+    await withInstallation(path, async (site) => {
+      const { installation, probe } = site;
+      await installation.done('import_backups', {});
+      const [source] = await probe.rows('SELECT cluster_id FROM kluster_backups ORDER BY imported_id DESC');
+      const target = await createCluster(site);
+      await installation.done('cluster_restore', {
+        src_cluster_id: String(source?.['cluster_id']),
+        dst_cluster_id: target,
+        restore_time: time,
+      });
+      await query(site, target, 'INSERT INTO orders DEFAULT VALUES');
+      expect(await query(site, target, 'SELECT id FROM orders')).toHaveLength(2);
+    });
+  },
+);
+
+interface Site {
+  readonly installation: TestInstallation;
+  readonly probe: CatalogProbe;
+}
+
+async function withInstallation<T>(path: string, work: (site: Site) => Promise<T>): Promise<T> {
+  const installation = await TestInstallation.start(await scratchDirectory(), {
+    network: '127.0.174',
+    machines: 1,
+  });
+  const probe = await CatalogProbe.open(installation.home);
+  try {
+    await installation.done('create_backup_storage', { name: 'local', stype: 'LOCAL', path });
+    return await work({ installation, probe });
+  } finally {
+    await probe.close();
+    await installation.close();
+  }
+}
+
+async function createCluster({ installation }: Site): Promise<string> {
+  const job = await installation.done('create_cluster', {
+    ha_mode: 'no_rep',
+    shards: '1',
+    nodes: '1',
+    comps: '1',
+    dbcfg: '1',
+    max_connections: '50',
+  });
+  return String(Number(job.attachment?.['cluster_id']));
+}
+
+async function query({ probe }: Site, cluster: string, statement: string) {
+  const [comp = expect.fail('there is no compute node')] = (await probe.cluster(Number(cluster))).comps;
+  return probe.onCompute(comp, (session) => session.query(statement));
+}
+
+async function asScheduled({ installation }: Site, jobType: string, cluster: string): Promise<void> {
+  const reply = await installation.emit({
+    version: '1.0',
+    job_type: jobType,
+    user_name: ownUser,
+    paras: { cluster_id: cluster },
+  });
+  expect(await installation.ended(Number(reply['job_id']))).toMatchObject({ status: 'done', error: null });
+}
