@@ -47,7 +47,8 @@ const diagnosisDeadlineMs = 10_000;
 const hostaddr = '127.0.24.61';
 /** The targets: one core, 600 MiB, no late checks. */
 const target = { cpuPercent: 100, rssMib: 600, overdue: 0, p95Ms: 1000 };
-const overdueSampleMs = 2000;
+/** In ms; as often as Prometheus asks, because each answer reads the whole catalog. */
+const overdueSampleMs = 15_000;
 
 interface Subjects {
   readonly home: Home;
