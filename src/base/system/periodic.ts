@@ -1,3 +1,4 @@
+import { sharedAbort } from '../core/shared-abort.ts';
 import { pause } from '../core/timing.ts';
 import type { Bell } from './bell.ts';
 
@@ -37,7 +38,7 @@ export function startPeriodic({
   failed,
 }: PeriodicWork): Periodic {
   const after = typeof intervalMs === 'number' ? () => intervalMs : intervalMs;
-  const stopped = new AbortController();
+  const stopped = sharedAbort();
   const { signal } = stopped;
   const run = async (): Promise<void> => {
     if (firstMs !== 0) await pause(firstMs ?? after(0), signal);
