@@ -1,13 +1,16 @@
 import { clusterId } from '../../base/core/ids.ts';
 import { accountConnections } from '../../base/core/limits.ts';
-import { numberOf, textOf } from '../../base/engines/sql.ts';
+import { type SqlRow, numberOf, textOf } from '../../base/engines/sql.ts';
 import { quoteAccount } from '../../base/engines/mysql/session/quote.ts';
 import type { MetadataDatabase } from './database/database.ts';
 import type { Sql } from './database/sql.ts';
 import { clustersWithExtensionBefore } from './logs/extension-versions.ts';
 
-/** Of the server's connections, if it has other clusters. Its open files may allow fewer than all clusters could use. */
-const largestShare = 0.75;
+/** Connections of the server that no cluster gets. */
+const forManagers = 100;
+
+const wantedBy = (row: SqlRow): number =>
+  accountConnections(numberOf(row, 'clients'), numberOf(row, 'nodes'));
 
 /** The accounts whose limit is outdated. 0: no limit. */
 async function outdatedLimits(
@@ -24,9 +27,12 @@ async function outdatedLimits(
     [usualClients],
     (row) => row,
   );
+  const all = rows.reduce((sum, row) => sum + wantedBy(row), 0);
   return rows.flatMap((row) => {
-    const own = accountConnections(numberOf(row, 'clients'), numberOf(row, 'nodes'));
-    const share = rows.length > 1 ? Math.floor(largestShare * numberOf(row, 'of_server')) : own;
+    const own = wantedBy(row);
+    const room = Math.max(numberOf(row, 'of_server') - forManagers, forManagers);
+    // Its open files may allow the server fewer connections than all clusters could use. They are rarely full together.
+    const share = Math.floor(Math.max((room * own) / all, room / 3));
     const limit = earlier.has(clusterId(numberOf(row, 'db_cluster_id'))) ? 0 : Math.min(own, share);
     return limit === numberOf(row, 'present') ? [] : [{ user: textOf(row, 'user'), limit }];
   });

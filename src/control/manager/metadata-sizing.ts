@@ -50,7 +50,11 @@ async function enlarge(
   const wanted = metadataVariables(fleet, machine.totalMemoryMb);
   if (wanted === null) return;
   await onServer(services, server, signal, async ({ session }) => {
-    for (const [name, value] of Object.entries(wanted)) await raiseVariable(session, name, value);
+    const { replica_parallel_workers: appliers, ...sizes } = wanted;
+    for (const [name, value] of Object.entries(sizes)) await raiseVariable(session, name, value);
+    // A single applier is an operator's choice of order, and not of size.
+    if ((await session.query('SELECT 1 FROM DUAL WHERE @@replica_parallel_workers > 1')).length > 0)
+      await raiseVariable(session, 'replica_parallel_workers', appliers);
     if (server.agentPort === null) return;
     await services.shards.alone(metadataShardId, () => useAllAppliers(session));
   });
@@ -64,5 +68,7 @@ async function useAllAppliers(session: SqlSession): Promise<void> {
   );
   for (const row of channels)
     for (const verb of ['STOP', 'START'])
-      await session.query(`${verb} REPLICA SQL_THREAD FOR CHANNEL ${quoteOption(textOf(row, 'name'))}`);
+      await session.query(`${verb} REPLICA SQL_THREAD FOR CHANNEL ${quoteOption(textOf(row, 'name'))}`, {
+        timeoutMs: deadlineMs,
+      });
 }

@@ -11,6 +11,8 @@ import { OldDecisions } from '../ha/watch/forget-decisions.ts';
 import { isStaleEpoch } from '../jobs/environment.ts';
 import type { TermContext } from './feature.ts';
 import { repeatInTerm } from './repeat-in-term.ts';
+import { DroppedSequences } from '../ha/watch/forget-sequences.ts';
+import type { Cluster } from '../catalog/nodes/clusters.ts';
 
 const defaultDays = { jobDays: 90, decisionDays: 1 / 24, eventDays: 30, alarmDays: 90, auditDays: 0 };
 type Days = typeof defaultDays;
@@ -42,6 +44,11 @@ export function startRetention(term: TermContext): void {
     { name: 'deletion of old records', work, ...pace(historyMs, Object.values(days)) },
     resources,
   );
+  repeatInTerm(
+    services,
+    { name: 'deletion of dropped sequences', work: sequenceRounds(term), ...pace(historyMs, [days.jobDays]) },
+    resources,
+  );
   if (decisionDays === 0) return;
   repeatInTerm(
     services,
@@ -54,49 +61,68 @@ export function startRetention(term: TermContext): void {
   );
 }
 
+/** Returns the number of deleted rows. */
+type Forget = (sql: Sql, page: { readonly days: number; readonly limit: number }) => Promise<number>;
+
 export async function forgetHistory(
   { database, alarms, audit, events, topologySnapshots }: Catalog,
   { jobDays, eventDays, alarmDays, auditDays }: Omit<Days, 'decisionDays'>,
   signal: AbortSignal,
 ): Promise<void> {
-  const inPages = async (
-    limit: number,
-    forget: (sql: Sql, limit: number) => Promise<number>,
-  ): Promise<void> => {
-    for (let found = limit; found >= limit;)
-      found = await database.write((sql) => forget(sql, limit), signal);
+  const failures: unknown[] = [];
+  // One kind of record that cannot be deleted must not let the others grow.
+  const inPages = async (days: number, limit: number, forget: Forget): Promise<void> => {
+    if (days === 0) return;
+    try {
+      for (let found = limit; found >= limit;)
+        found = await database.write((sql) => forget(sql, { days, limit }), signal);
+    } catch (error) {
+      signal.throwIfAborted();
+      failures.push(error);
+    }
   };
-  await inPages(rowsAtOnce, forgetCommitMarks);
-  if (eventDays > 0) {
-    await database.write((sql) => topologySnapshots.forget(sql, eventDays), signal);
-    await inPages(rowsAtOnce, (sql, limit) => events.forget(sql, { days: eventDays, limit }));
-  }
-  if (alarmDays > 0) await database.write((sql) => alarms.forget(sql, alarmDays), signal);
-  if (auditDays > 0) await inPages(rowsAtOnce, (sql, limit) => audit.forget(sql, { days: auditDays, limit }));
-  if (jobDays === 0) return;
-  await inPages(jobsAtOnce, (sql, limit) => forgetEndedJobs(sql, { days: jobDays, limit }));
-  await inPages(rowsAtOnce, (sql, limit) => forgetTraces(sql, { days: jobDays, limit }));
+  await inPages(1, rowsAtOnce, (sql, { limit }) => forgetCommitMarks(sql, limit));
+  await inPages(eventDays, 1, (sql, { days }) => topologySnapshots.forget(sql, days).then(() => 0));
+  await inPages(eventDays, rowsAtOnce, (sql, page) => events.forget(sql, page));
+  await inPages(alarmDays, rowsAtOnce, (sql, { days, limit }) => alarms.forget(sql, days, limit));
+  await inPages(auditDays, rowsAtOnce, (sql, page) => audit.forget(sql, page));
+  await inPages(jobDays, jobsAtOnce, forgetEndedJobs);
+  await inPages(jobDays, rowsAtOnce, forgetTraces);
+  if (failures.length > 0) throw failures[0];
 }
 
-function decisionRounds(
-  { services: { catalog, logger }, archives }: TermContext,
-  keptSeconds: number,
+/** Work that runs the round of each cluster. `begin` is called once for a cluster, so that its rounds can remember something. */
+function forEachCluster(
+  { catalog, logger }: TermContext['services'],
+  what: string,
+  begin: (cluster: Cluster) => PeriodicWork['work'],
 ): PeriodicWork['work'] {
-  let known = new Map<ClusterId, OldDecisions>();
+  let known = new Map<ClusterId, PeriodicWork['work']>();
   return async (signal) => {
     const clusters = await catalog.database.peek((sql) => catalog.clusters.list(sql), signal);
-    known = new Map(clusters.map((one) => [one.id, known.get(one.id) ?? new OldDecisions(catalog, one)]));
-    await eachAtOnce(known, clustersAtOnce, async ([cluster, decisions]) => {
-      const storedAt = archives.storedUntil((archive) => archive.cluster === cluster);
-      const unarchivedSeconds = storedAt === null ? null : (Date.now() - storedAt) / 1000;
-      await decisions.round({ keptSeconds, unarchivedSeconds }, signal).catch((error: unknown) => {
+    known = new Map(clusters.map((one) => [one.id, known.get(one.id) ?? begin(one)]));
+    await eachAtOnce(known, clustersAtOnce, ([cluster, round]) =>
+      round(signal).catch((error: unknown) => {
         if (signal.aborted || isStaleEpoch(error)) throw error;
-        // The cluster may be being created or deleted, or a shard may be down.
-        logger.info(
-          { cluster, reason: errorText(error) },
-          'old decisions about transactions could not be deleted yet',
-        );
-      });
-    });
+        // The cluster may be being created or deleted, or a server may be down.
+        logger.info({ cluster, reason: errorText(error) }, `${what} could not be deleted yet`);
+      }),
+    );
   };
 }
+
+const decisionRounds = ({ services, archives }: TermContext, keptSeconds: number): PeriodicWork['work'] =>
+  forEachCluster(services, 'old decisions about transactions', (cluster) => {
+    const decisions = new OldDecisions(services.catalog, cluster);
+    return async (signal) => {
+      const storedAt = archives.storedUntil((archive) => archive.cluster === cluster.id);
+      const unarchivedSeconds = storedAt === null ? null : (Date.now() - storedAt) / 1000;
+      await decisions.round({ keptSeconds, unarchivedSeconds }, signal);
+    };
+  });
+
+const sequenceRounds = ({ services }: TermContext): PeriodicWork['work'] =>
+  forEachCluster(services, 'the positions of dropped sequences', ({ id }) => {
+    const sequences = new DroppedSequences(services.catalog, id);
+    return (signal) => sequences.round(signal);
+  });

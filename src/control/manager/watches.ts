@@ -71,8 +71,8 @@ export function makeWatches(given: {
     (kind) => new ShardWatch({ ...given, catalog, kind, report, failoverPolicy, onNewResult }),
   );
   const computeWatch = new ComputeWatch(given);
-  const inDoubtWatch = new InDoubtWatch({ ...given, report });
-  const proxyWatch = new ProxyWatch(given);
+  const inDoubtWatch = new InDoubtWatch({ ...given, catalog, report });
+  const proxyWatch = new ProxyWatch({ ...given, catalog });
   const certificates = new ServerCertificates({ ...given, shards: shardWatch });
   const agentWatch = new AgentWatch({
     ...given,

@@ -111,7 +111,7 @@ async function prepareDeleteComp(
  *
  * 1. Deactivate the compute node, and remove it with its proxy and its pooler.
  * 2. End its prepared transactions on the shards as decided in the commit log.
- * 3. Delete it from the catalog, with its partition of the commit log.
+ * 3. Delete it from the catalog. Its partition of the commit log stays as long as it has decisions.
  * 4. Send the new topology to the other compute nodes.
  */
 function deleteCompPlan(prepared: DeleteCompPrepared): Group<Services> {
@@ -148,7 +148,7 @@ function withdraw({ clusterId: cluster, comp }: Deletion): Step<Services> {
   });
 }
 
-/** Must run before the partition with the node's decisions is deleted. */
+/** Must run while the node's partition of the commit log exists. */
 function endBranches({ clusterId: cluster, comp }: Deletion): Step<Services> {
   return {
     kind: 'step',

@@ -385,5 +385,5 @@ it('the limit of a cluster follows its sessions, once no compute node has an ear
   );
   expect(await limitAfter('UPDATE comp_nodes SET max_conns = 20')).toBe(0);
   expect(await limitAfter("UPDATE kluster_all_ddl_progress SET extension_version = '1.9'")).toBe(140);
-  expect(await limitAfter('UPDATE comp_nodes SET max_conns = 1000')).toBe(300);
+  expect(await limitAfter('UPDATE comp_nodes SET max_conns = 1000')).toBe(150);
 });

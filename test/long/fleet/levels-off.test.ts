@@ -26,10 +26,6 @@ const mebibyte = 2 ** 20;
 const growing = [
   // A new standby, and a compute node whose snapshot fails, apply all of it.
   /^rows ddl_ops_log_/,
-  // Like the entry that has created it, the row of a dropped sequence stays.
-  /^rows kluster_all_shared_sequences/,
-  // Up to 5,000 texts.
-  /^rows kluster_all_statement_(?:texts|examples)/,
   // They are pruned once an hour.
   /^bytes storage\/.*\/logs/,
 ];
@@ -149,7 +145,7 @@ async function work(session: SqlSession, writer: number, over: AbortSignal): Pro
         'ANALYZE #',
         'DROP TABLE #',
       ])
-        await session.query(statement.replace('#', `passing_${String(writer)}_${String(count)}`));
+        await session.query(statement.replace('#', `passing_${String(writer)}`));
     await pause(400, over);
   }
   return count;

@@ -264,13 +264,13 @@ describe('delete_comp', () => {
       computer_hosts: `${computerHost}_${String(comp.port)};`,
     });
     expect((await cluster()).comps.map((left) => left.id)).not.toContain(comp.id);
-    // The transaction is committed as decided, although the decision has been deleted.
+    // The transaction is committed as decided. Restores still need the decision.
     expect(await probe.onStorage(primary, (session) => session.query('XA RECOVER'))).toEqual([]);
     expect(
       await probe.onStorage(primary, (session) => session.query('SELECT id FROM doubt.kept')),
     ).toHaveLength(1);
     expect(await memo()).toMatchObject({ comps: '1' });
-    expect(await partitions()).not.toContain(`p${String(comp.id)}`);
+    expect(await partitions()).toContain(`p${String(comp.id)}`);
     await installation.startAgent(computerHost);
     await eventually(async () => {
       expect(await probe.rows('SELECT instance_id FROM kluster_pending_removals')).toEqual([]);

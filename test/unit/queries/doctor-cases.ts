@@ -196,16 +196,6 @@ export const cases: readonly DoctorCase[] = [
     'cluster 7',
   ],
   [
-    'a partition of no compute node',
-    withCatalog({
-      logTables: catalog.logTables.map((table, index) =>
-        index === 0 ? { ...table, partitions: ['p0', 'p9', 'p3'] } : table,
-      ),
-    }),
-    'log_partition_left',
-    'cluster 7',
-  ],
-  [
     'rows of a deleted cluster',
     withCatalog({ clusterRows: [...catalog.clusterRows, { table: 'kluster_credentials', clusterId: 3 }] }),
     'cluster_rows_left',

@@ -3,11 +3,11 @@ import type { Sql } from './sql.ts';
 
 /** Tables that only record what has happened, and are written all the time. No loop waits for their rows. */
 const history =
-  /^\s*(?:INSERT INTO|UPDATE|DELETE FROM) `?(?:kluster_job|cluster_general_job_log|kluster_events|kluster_audit|kluster_commit_marks|kluster_sequences|commit_log_)/;
+  /^\s*(?:INSERT (?:IGNORE )?INTO|REPLACE INTO|UPDATE|DELETE FROM) `?(?:kluster_job|cluster_general_job_log|kluster_events|kluster_topology_snapshots|kluster_audit|kluster_commit_marks|kluster_sequences|kluster_all_shared_sequences|commit_log_)/;
 
 /** Tables that change often, and say nothing about machines, clusters and nodes. */
 const beside =
-  /^\s*(?:INSERT INTO|UPDATE|DELETE FROM) (?:kluster_backups|cluster_coldbackups|kluster_side|cluster_rcr_|kluster_import|table_move_jobs|kluster_all_table_changes)/;
+  /^\s*(?:INSERT (?:IGNORE )?INTO|REPLACE INTO|UPDATE|DELETE FROM) (?:kluster_backups|cluster_coldbackups|kluster_side|cluster_rcr_|kluster_import|table_move_jobs|kluster_all_table_changes)/;
 
 export type Bells = Readonly<Record<'changes' | 'layoutChanges', Bell>>;
 

@@ -94,11 +94,12 @@ export class Alarms {
     for (const problem of problems.filter(({ key }) => !open.includes(key))) await this.#open(sql, problem);
   }
 
-  /** For something that has happened once. The alarm lasts until a user handles it; meanwhile the shard gets no second one. */
+  /** For something that has happened once. The alarm lasts until a user handles it; meanwhile the shard gets no second one with this message. */
   async raise(sql: Sql, problem: Omit<Problem, 'key'>): Promise<void> {
-    const same =
-      "SELECT 1 FROM cluster_alarm_info WHERE status = 'unhandled' AND alarm_type = ? AND shardid <=> ?";
-    if (await firstRow(sql, same, [problem.type, problem.shardId], () => true)) return;
+    const same = `SELECT 1 FROM cluster_alarm_info
+      WHERE status = 'unhandled' AND alarm_type = ? AND shardid <=> ? AND JSON_EXTRACT(job_info, '$.message') = JSON_EXTRACT(?, '$.message')`;
+    if (await firstRow(sql, same, [problem.type, problem.shardId, JSON.stringify(problem.info)], () => true))
+      return;
     await this.#open(sql, { ...problem, key: null });
   }
 
@@ -131,16 +132,18 @@ export class Alarms {
   }
 
   /** Deletes old closed alarms, and the log of old messages. */
-  async forget(sql: Sql, days: number): Promise<void> {
-    await sql.execute(
-      `DELETE FROM cluster_alarm_info
-        WHERE open_problem IS NULL AND status <> 'unhandled' AND occur_timestamp < NOW(6) - INTERVAL ROUND(? * 864e2) SECOND`,
-      [String(days)],
+  async forget(sql: Sql, days: number, limit = 2000): Promise<number> {
+    const since = 'NOW(6) - INTERVAL ROUND(? * 864e2) SECOND';
+    const values = [String(days), String(limit)];
+    const alarms = await sql.execute(
+      `DELETE FROM cluster_alarm_info WHERE open_problem IS NULL AND status <> 'unhandled' AND occur_timestamp < ${since} LIMIT ?`,
+      values,
     );
-    await sql.execute(
-      'DELETE FROM cluster_alarm_push_log WHERE create_at < UNIX_TIMESTAMP(NOW(6) - INTERVAL ROUND(? * 864e2) SECOND)',
-      [String(days)],
+    const pushes = await sql.execute(
+      `DELETE FROM cluster_alarm_push_log WHERE create_at < UNIX_TIMESTAMP(${since}) LIMIT ?`,
+      values,
     );
+    return alarms.affectedRows + pushes.affectedRows;
   }
 
   async #open(sql: Sql, problem: Omit<Problem, 'key'> & { readonly key: string | null }): Promise<void> {

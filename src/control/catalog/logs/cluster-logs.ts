@@ -91,10 +91,22 @@ export class ClusterLogs {
     }, signal);
   }
 
-  /** Drops the partition with all decisions of the compute node. */
+  /** The ids of the compute nodes that have a partition, also of deleted ones. */
+  async deciders(sql: Sql, clusterName: string): Promise<readonly number[]> {
+    return sql.rows(
+      `SELECT CAST(PARTITION_DESCRIPTION AS UNSIGNED) AS id FROM information_schema.PARTITIONS
+        WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = ? AND PARTITION_NAME <> 'p0'`,
+      [commitLogTable(clusterName)],
+      (row) => numberOf(row, 'id'),
+    );
+  }
+
+  /** Drops the partition of a deleted compute node if it is empty. Restores need its decisions like those of any other. */
   dropComputeNode(clusterName: string, id: ComputeNodeId, signal?: AbortSignal): Promise<void> {
     return this.database.define(async (session) => {
       if (!(await hasPartition(session, clusterName, id))) return;
+      const decisions = `SELECT 1 FROM ${quoteIdentifier(commitLogTable(clusterName))} WHERE comp_node_id = ? LIMIT 1`;
+      if ((await session.rows(decisions, [id])).length > 0) return;
       await session.query(
         `ALTER TABLE ${quoteIdentifier(commitLogTable(clusterName))}
            DROP PARTITION ${quoteIdentifier(partitionName(id))}`,

@@ -2,7 +2,7 @@ import Type from 'typebox';
 import Value from 'typebox/value';
 import { branchName, type GlobalTransaction } from '../../../base/core/global-transaction.ts';
 import { quoteIdentifier } from '../../../base/engines/mysql/session/quote.ts';
-import { type SqlSession, textOrNull } from '../../../base/engines/sql.ts';
+import { type SqlSession } from '../../../base/engines/sql.ts';
 import { commitLogTable } from './cluster-logs.ts';
 import { oneOf } from '../database/columns.ts';
 import { firstRow, numberOf, textOf, type Sql } from '../database/sql.ts';
@@ -91,7 +91,7 @@ export class CommitLog {
     return firstRow(
       sql,
       `SELECT FLOOR(UNIX_TIMESTAMP(prepare_ts)) AS at, UNIX_TIMESTAMP() AS now
-         FROM ${quoteIdentifier(commitLogTable(clusterName))} ORDER BY id LIMIT 1`,
+         FROM ${quoteIdentifier(commitLogTable(clusterName))} WHERE prepare_ts <= NOW(6) ORDER BY id LIMIT 1`,
       [],
       (row) => ({ at: numberOf(row, 'at'), now: numberOf(row, 'now') }),
     );
@@ -108,19 +108,23 @@ export class CommitLog {
     { after, limit }: { readonly after: string; readonly limit: number },
   ): Promise<{ readonly count: number; readonly last: string | null }> {
     const log = quoteIdentifier(commitLogTable(clusterName));
-    const next = 'comp_node_id = CAST(? AS UNSIGNED) AND id > CAST(? AS UNSIGNED)';
-    const [last = null] = await sql.rows(
-      `SELECT MAX(id) AS id FROM (SELECT id, prepare_ts FROM ${log} FORCE INDEX (PRIMARY) WHERE ${next} ORDER BY id LIMIT ?) AS page
-        WHERE UNIX_TIMESTAMP(prepare_ts) < ?`,
+    const own = 'comp_node_id = CAST(? AS UNSIGNED)';
+    const ids = await sql.rows(
+      `SELECT id FROM (SELECT id, prepare_ts FROM ${log} FORCE INDEX (PRIMARY)
+                        WHERE ${own} AND id > CAST(? AS UNSIGNED) AND prepare_ts <= NOW(6) ORDER BY id LIMIT ?) AS page
+        WHERE UNIX_TIMESTAMP(prepare_ts) < ? ORDER BY id`,
       [compId, after, String(limit), before.commit],
-      (row) => textOrNull(row, 'id'),
+      (row) => textOf(row, 'id'),
     );
+    const last = ids.at(-1) ?? null;
     if (last === null) return { count: 0, last };
+    // By their keys, because a range would wait for the row after it.
     const { affectedRows } = await sql.execute(
-      `DELETE FROM ${log} USING ${log} FORCE INDEX (PRIMARY)
-        WHERE ${next} AND id <= CAST(? AS UNSIGNED) AND FIND_IN_SET(txn_id, ?) = 0
+      `DELETE FROM ${log} USING JSON_TABLE(?, '$[*]' COLUMNS (id bigint unsigned PATH '$')) AS page
+         STRAIGHT_JOIN ${log} FORCE INDEX (PRIMARY) ON ${log}.id = page.id
+        WHERE ${own} AND FIND_IN_SET(txn_id, ?) = 0
           AND UNIX_TIMESTAMP(prepare_ts) < IF(next_txn_cmd = 'commit', CAST(? AS SIGNED), CAST(? AS SIGNED))`,
-      [compId, after, last, kept.join(), before.commit, before.abort],
+      [JSON.stringify(ids), compId, kept.join(), before.commit, before.abort],
     );
     if (affectedRows > 0)
       await sql.execute(

@@ -19,6 +19,10 @@ export interface ReaderOfLogs {
 /** In ms; the clocks of two machines may differ by this. */
 const clockMs = 60_000;
 
+/** Only the doubt about the clocks makes it hold logs, and only those of a minute. */
+export const isUpToDate = ({ has }: ReaderOfLogs): boolean =>
+  typeof has === 'number' && has > Date.now() - clockMs / 2;
+
 export interface LogSettings {
   readonly executed: GtidSet;
   /** The beginning of the paths of the logs. */
@@ -38,7 +42,12 @@ export async function takeOverExpiry(session: SqlSession): Promise<LogSettings> 
                         WHERE VARIABLE_NAME = 'binlog_expire_logs_auto_purge' AND VARIABLE_VALUE = 'OFF'),
                0, @@binlog_expire_logs_seconds) AS seconds`,
   );
-  if (numberOf(row, 'purges') === 1) await session.query('SET GLOBAL binlog_expire_logs_auto_purge = OFF');
+  if (numberOf(row, 'purges') === 1) {
+    // A persisted ON would purge at the next start.
+    if (numberOf(row, 'seconds') > 0)
+      await session.query('RESET PERSIST IF EXISTS binlog_expire_logs_auto_purge');
+    await session.query('SET GLOBAL binlog_expire_logs_auto_purge = OFF');
+  }
   return {
     executed: GtidSet.parse(textOf(row, 'executed')),
     base: textOf(row, 'base'),

@@ -12,6 +12,7 @@ import { Remembered } from '../../catalog/database/changes.ts';
 import type { Problem } from '../../catalog/history/alarms.ts';
 import { isStaleEpoch } from '../../jobs/environment.ts';
 import {
+  isUpToDate,
   type LogSettings,
   type PurgeOrder,
   type Purged,
@@ -85,6 +86,8 @@ const machineKey = ({ hostaddr, agentPort }: MysqlServer): string => `${hostaddr
 export class BinaryLogRoom {
   readonly #options: BinaryLogRoomOptions;
   readonly #shards = new Map<ShardId, Watched>();
+  /** Alarms that are not stored yet. */
+  readonly #losses = new Map<string, Problem>();
   readonly #nodes: Remembered<null, readonly MysqlServer[]>;
 
   constructor(options: BinaryLogRoomOptions) {
@@ -102,6 +105,7 @@ export class BinaryLogRoom {
 
   /** Asks the machines about free disk space, then the nodes of the shards that lack it or are due. */
   async check(signal: AbortSignal): Promise<void> {
+    await this.#raiseLosses(signal);
     const servers = [
       ...(await metadataServers(this.#options, signal)),
       ...(await this.#nodes.get(null, signal)),
@@ -126,7 +130,7 @@ export class BinaryLogRoom {
         .slice(0, calmPerRound),
     ]);
     if (chosen.size === 0) return;
-    const round: Round = { signal, disksOf, readersOf: await this.#options.readers(signal), lastResorts: [] };
+    const round: Round = { signal, disksOf, readersOf: await this.#readers(signal), lastResorts: [] };
     await eachAtOnce(chosen, shardsAtOnce, ([id, nodes]) => this.#shard(id, nodes, round));
     for (const { run } of round.lastResorts.toSorted((one, other) => other.bytes - one.bytes)) await run();
   }
@@ -204,7 +208,7 @@ export class BinaryLogRoom {
         await purge({
           bytes,
           expiryMs: Infinity,
-          readers: those('present'),
+          readers: [...those('present'), ...others.filter(isUpToDate)],
           givenUp: [...those('gone'), ...others],
         });
     };
@@ -220,15 +224,37 @@ export class BinaryLogRoom {
   }
 
   async #warn(node: MysqlServer, names: readonly string[], signal: AbortSignal): Promise<void> {
+    for (const name of names) {
+      const message = `binary logs were deleted that may be needed by ${name}`;
+      this.#options.logger.warn({ node: colonAddress(node) }, message);
+      this.#losses.set(`${String(node.shardId)} ${name}`, problemOf(node, 'binary_logs_lost', message));
+    }
+    await this.#raiseLosses(signal);
+  }
+
+  /** A failure must not prevent the purge, because the metadata server may have the full disk. */
+  async #raiseLosses(signal: AbortSignal): Promise<void> {
     const { catalog, logger } = this.#options;
-    const message = `binary logs were deleted that may be needed by ${names.join(' and ')}`;
-    await withDeadline(alarmMs, signal, (bounded) =>
-      catalog.database.write(
-        (sql) => catalog.alarms.raise(sql, problemOf(node, 'binary_logs_lost', message)),
-        bounded,
-      ),
-    );
-    logger.warn({ node: colonAddress(node) }, message);
+    try {
+      for (const [key, problem] of this.#losses) {
+        await withDeadline(alarmMs, signal, (bounded) =>
+          catalog.database.write((sql) => catalog.alarms.raise(sql, problem), bounded),
+        );
+        this.#losses.delete(key);
+      }
+    } catch (error) {
+      if (signal.aborted || isStaleEpoch(error)) throw error;
+      logger.warn({ reason: errorText(error) }, 'the alarm about deleted binary logs is stored later');
+    }
+  }
+
+  /** If they cannot be found, logs are deleted only as the last resort. */
+  #readers(signal: AbortSignal): Promise<ReadersOfShard> {
+    return this.#options.readers(signal).catch((error: unknown) => {
+      if (signal.aborted || isStaleEpoch(error)) throw error;
+      this.#options.logger.warn({ reason: errorText(error) }, 'the readers of binary logs are unknown');
+      return () => [{ name: 'readers that the manager cannot list', has: 0 }];
+    });
   }
 
   /** Null after an error: the node may be down, or its shard is being created or deleted. */

@@ -5,12 +5,13 @@ import { type SqlSession, numberOf } from '../../../base/engines/sql.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { Needless } from '../../catalog/logs/commit-log.ts';
 import { eachShardsBranches } from './branches.ts';
+import { computeNodeId } from '../../../base/core/ids.ts';
 
 /** Rows per transaction. Commits of compute nodes may wait while its binary log is written. */
 const pageSize = 2000;
 /** In seconds. A restore compares a minute of logs, and reads one more. The clocks of servers may differ by a third one. */
 const restoreSeconds = 180;
-/** In seconds; a silent compute node or archive holds decisions to commit no longer. */
+/** In seconds; a silent compute node holds decisions to commit no longer. */
 const patienceSeconds = 7 * 86_400;
 const limits = { connectTimeoutMs: 2000, statementTimeoutMs: 5000 };
 
@@ -48,10 +49,12 @@ export class OldDecisions {
     );
     this.#found = needless.length === 0 ? null : { at: performance.now(), needless };
     let forgotten = 0;
-    for (const { compId, kept } of needless) {
+    for (const { compId, kept, isDeleted } of needless) {
       const then = earlier?.needless.find((one) => one.compId === compId);
       if (then !== undefined)
         forgotten += await this.#forget({ ...then, kept: [...then.kept, ...kept] }, signal);
+      if (isDeleted)
+        await this.#catalog.clusterLogs.dropComputeNode(this.#cluster.name, computeNodeId(compId), signal);
     }
     return forgotten;
   }
@@ -59,7 +62,7 @@ export class OldDecisions {
   async #survey(
     { keptSeconds, unarchivedSeconds }: DecisionNeeds,
     signal: AbortSignal,
-  ): Promise<readonly Needless[]> {
+  ): Promise<readonly (Needless & { readonly isDeleted: boolean })[]> {
     const catalog = this.#catalog;
     const { id, name } = this.#cluster;
     const oldest = await catalog.database.peek((sql) => catalog.commitLog.oldest(sql, name), signal);
@@ -69,11 +72,15 @@ export class OldDecisions {
     const prepared = names.flat().flatMap((branch) => parseBranchName(branch) ?? []);
     const before = (seconds: number): number => Math.max(0, Math.floor(oldest.now - keptSeconds - seconds));
     const commitsBefore = (seconds: number): number =>
-      before(Math.min(patienceSeconds, Math.max(seconds, unarchivedSeconds ?? 0)));
+      before(Math.max(Math.min(patienceSeconds, seconds), unarchivedSeconds ?? 0));
     // Nothing shows that a suspended follower has ended.
     const times = new Map<number, Needless['before']>([
       [followerCompId, { commit: commitsBefore(0), abort: 0 }],
     ]);
+    // Before the nodes, each of which is recorded before it gets its partition.
+    const deleted = new Set(
+      await catalog.database.peek((sql) => catalog.clusterLogs.deciders(sql, name), signal),
+    );
     const access = await catalog.nodeAccess(id, signal);
     for (const comp of await catalog.readComputeNodes({ clusterId: id }, signal)) {
       const seconds = await access.postgres(comp, signal, longestWork, limits).catch((error: unknown) => {
@@ -81,10 +88,14 @@ export class OldDecisions {
         throw error;
       });
       times.set(comp.id, { commit: commitsBefore(seconds), abort: before(seconds) });
+      deleted.delete(comp.id);
     }
+    deleted.delete(followerCompId);
+    for (const compId of deleted) times.set(compId, { commit: commitsBefore(0), abort: commitsBefore(0) });
     return [...times].map(([compId, own]) => ({
       compId,
       before: own,
+      isDeleted: deleted.has(compId),
       kept: prepared.filter((one) => one.compId === compId).map(({ number }) => number),
     }));
   }

@@ -146,22 +146,12 @@ function partitions(
   if (found === undefined) return [];
   const expected = new Set(['p0', ...comps.map(({ id }) => `p${String(id)}`)]);
   const table = commitLogTable(cluster.name);
-  return [
-    ...[...expected]
-      .filter((name) => !found.includes(name))
-      .map((name) =>
-        finding('log_partition_missing', clusterName(cluster.id), `${table} has no partition ${name}`),
-      ),
-    ...found
-      .filter((name) => !expected.has(name))
-      .map((name) =>
-        finding(
-          'log_partition_left',
-          clusterName(cluster.id),
-          `${table} has partition ${name} of no compute node`,
-        ),
-      ),
-  ];
+  // That of a deleted compute node stays until its decisions are deleted.
+  return [...expected]
+    .filter((name) => !found.includes(name))
+    .map((name) =>
+      finding('log_partition_missing', clusterName(cluster.id), `${table} has no partition ${name}`),
+    );
 }
 
 const clusterName = (id: number): string => `cluster ${String(id)}`;

@@ -74,7 +74,6 @@ const remedies = {
     'Without it compute nodes cannot commit on several shards. Restore the table from its template.',
   log_table_left: 'The cluster was deleted. Drop the table.',
   log_partition_missing: 'The compute node cannot commit on several shards. Remove it, and add it again.',
-  log_partition_left: 'The compute node was deleted. Check its transactions, and then drop the partition.',
   cluster_rows_left: 'The cluster was deleted. Delete the rows.',
   cluster_unfinished: 'The job that created the cluster has failed. Delete the cluster.',
   job_stuck: 'Read the reason of its running step. If the job cannot continue, cancel it.',
