@@ -8,6 +8,16 @@ import { type CompPlace, type Layout, passwordOf } from './layout.ts';
 /** In seconds, between two renewals of the lease and of the progress. */
 const renewalSeconds = 4;
 
+function summaryOf({ cluster, id }: CompPlace): string {
+  const [own, node] = [`WHERE cluster_id = ${String(cluster)}`, String(id)];
+  return `SELECT (SELECT MAX(id) FROM ddl_ops_log_cluster_${String(cluster)}) AS entry,
+            (SELECT SUM(CRC32(CONCAT_WS(' ', comp_id, alone, excluded, fence, fenced_shard))) FROM kluster_members ${own}) AS members,
+            (SELECT SUM(counted) FROM kluster_table_counts ${own} AND name_hash = 0) AS counted,
+            (SELECT newest FROM kluster_turns ${own} AND id = 0) AS turn,
+            EXISTS (SELECT 1 FROM kluster_lockers ${own} AND comp_id <> ${node}) AS lockers,
+            EXISTS (SELECT 1 FROM kluster_advisory_locks ${own} AND is_granted = 0) AS claims`;
+}
+
 /** What an idle compute node sends in this second: see `compute/src/cluster/waker/`. */
 function statementsOf({ cluster, id }: CompPlace, second: number): readonly string[] {
   const [own, node] = [`WHERE cluster_id = ${String(cluster)}`, String(id)];
@@ -16,12 +26,7 @@ function statementsOf({ cluster, id }: CompPlace, second: number): readonly stri
     `UPDATE kluster_leases SET beat = beat + 1 ${own} AND comp_id = ${node}`,
   ];
   return [
-    `SELECT (SELECT MAX(id) FROM ddl_ops_log_cluster_${String(cluster)}) AS entry,
-            (SELECT BIT_XOR(CRC32(CONCAT_WS(' ', comp_id, alone, excluded, fence, fenced_shard))) FROM kluster_members ${own}) AS members,
-            (SELECT SUM(counted) FROM kluster_table_counts ${own} AND name_hash = 0) AS counted,
-            (SELECT newest FROM kluster_turns ${own} AND id = 0) AS turn,
-            EXISTS (SELECT 1 FROM kluster_lockers ${own} AND comp_id <> ${node}) AS lockers,
-            EXISTS (SELECT 1 FROM kluster_advisory_locks ${own} AND is_granted = 0) AS claims`,
+    'EXECUTE summary',
     `INSERT INTO kluster_members (cluster_id, comp_id) VALUES (${String(cluster)}, ${node}) ON DUPLICATE KEY UPDATE seen = NOW(3)`,
     ...((second + id) % renewalSeconds === 0 ? renewals : []),
   ];
@@ -45,6 +50,8 @@ export async function withComputeLoad<T>(
       statementTimeoutMs: 60_000,
     };
     await withMysql(address, new AbortController().signal, async (session) => {
+      await session.execute('SET @summary = ?', [summaryOf(comp)]);
+      await session.query('PREPARE summary FROM @summary');
       for (let second = 0; !over.signal.aborted; second += 1) {
         const next = pause(1000);
         for (const statement of statementsOf(comp, second)) await session.query(statement);

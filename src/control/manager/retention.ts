@@ -12,7 +12,7 @@ import { isStaleEpoch } from '../jobs/environment.ts';
 import type { TermContext } from './feature.ts';
 import { repeatInTerm } from './repeat-in-term.ts';
 import { DroppedSequences } from '../ha/watch/forget-sequences.ts';
-import type { Cluster } from '../catalog/nodes/clusters.ts';
+import type { Cluster } from '../../base/core/model.ts';
 
 const defaultDays = { jobDays: 90, decisionDays: 1 / 24, eventDays: 30, alarmDays: 90, auditDays: 0 };
 type Days = typeof defaultDays;

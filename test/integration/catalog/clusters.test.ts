@@ -260,6 +260,9 @@ describe('nodes', () => {
       ),
     );
     await catalog.clusterLogs.dropComputeNode(cluster.name, comp.id);
+    expect(await partitions()).toHaveLength(2);
+    await catalog.database.write((sql) => sql.execute(`DELETE FROM commit_log_${cluster.name}`));
+    await catalog.clusterLogs.dropComputeNode(cluster.name, comp.id);
     await catalog.clusterLogs.dropComputeNode(cluster.name, comp.id);
     expect(await partitions()).toEqual(['p0']);
     await catalog.clusters.removeByName(cluster.name);

@@ -26,8 +26,6 @@ const mebibyte = 2 ** 20;
 const growing = [
   // A new standby, and a compute node whose snapshot fails, apply all of it.
   /^rows ddl_ops_log_/,
-  // They are pruned once an hour.
-  /^bytes storage\/.*\/logs/,
 ];
 
 /** Steady growth makes the peak of the last third 1.5 times that of the second one. */

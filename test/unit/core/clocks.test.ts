@@ -30,6 +30,8 @@ const byTheTimeOfDay = new Set([
   'control/ha/act/rebuild-request.ts',
   'control/ha/act/set-acknowledgements.ts',
   'control/queries/archive-states.ts',
+  'control/catalog/history/audit.ts',
+  'control/manager/retention.ts',
   'control/ha/act/purge-logs.ts',
   'control/http/rest/agents.ts',
   'control/http/sessions.ts',

@@ -1,4 +1,4 @@
-import { chunks } from '../../../features/backups/vault/image/format.ts';
+import { chunks } from '../../../base/core/worker-pool.ts';
 import type { ClusterId } from '../../../base/core/ids.ts';
 import { withPostgres } from '../../../base/engines/postgres/connection.ts';
 import { textOf, type SqlAddress } from '../../../base/engines/sql.ts';

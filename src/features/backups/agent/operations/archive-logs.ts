@@ -38,8 +38,8 @@ const placePolicy: RepetitionPolicy = {
 /** In ms; pause after the first failure and maximum pause. */
 const firstPauseMs = 2000;
 const longestPauseMs = 60_000;
-/** In ms, between deletions of logs that no image needs. */
-const pruneMs = 3_600_000;
+/** In ms, between deletions of logs that no image needs. The time doubles while the oldest image stays the same. */
+const pruneMs = { least: 120_000, most: 3_600_000 };
 /** In ms; time limit for the question which logs the server has deleted. */
 const askMs = 5000;
 /** A replica that is further behind is slow: what it has received is stored before it has executed it. */
@@ -110,7 +110,7 @@ class Archive {
   readonly #relay: RelayArchiver;
   #archiver: LogArchiver | null = null;
   #stored: Stored = { gtids: '', committedAt: 0, missing: '', storedAt: 0 };
-  #pruneAt = performance.now() + pruneMs;
+  #pruned = { at: performance.now(), pauseMs: pruneMs.least, held: '' };
   #gapAt = 0;
   /** When the replica was slow last. */
   #slowAt = 0;
@@ -156,10 +156,17 @@ class Archive {
         storedAt: Math.max(this.#stored.storedAt, completeUntil, committedAt / 1000),
       };
     }
-    if (performance.now() < this.#pruneAt) return;
-    await this.#archiver.prune(await this.#held(0, signal), signal);
+    if (performance.now() >= this.#pruned.at + this.#pruned.pauseMs)
+      await this.#prune(this.#archiver, signal);
+  }
+
+  async #prune(archiver: LogArchiver, signal: AbortSignal): Promise<void> {
+    const held = await this.#held(0, signal);
+    await archiver.prune(held, signal);
     this.#relay.restart();
-    this.#pruneAt = performance.now() + pruneMs;
+    const isSame = held.toString() === this.#pruned.held;
+    const pauseMs = isSame ? Math.min(2 * this.#pruned.pauseMs, pruneMs.most) : pruneMs.least;
+    this.#pruned = { at: performance.now(), pauseMs, held: held.toString() };
   }
 
   /** Whether the replica is so slow that received transactions must be stored before it has executed them. */
