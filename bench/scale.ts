@@ -86,6 +86,8 @@ export async function benchScale(options: BenchOptions): Promise<Result> {
 
     const simulator = fork(join(import.meta.dirname, 'scale', 'simulator.js'), {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+      // Linux may divide the processors among sessions, and the manager and its metadata server have their own.
+      detached: true,
     });
     try {
       const subjects = { home, ...started, simulator, layout };

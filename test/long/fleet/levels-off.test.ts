@@ -28,7 +28,7 @@ const growing = [
   /^rows ddl_ops_log_/,
 ];
 
-/** Steady growth makes the peak of the last third 1.5 times that of the second one. */
+/** Steady growth makes the mean of the last third 1.67 times that of the second one. */
 const allowed: Readonly<Record<string, (before: number) => number>> = {
   rows: (before) => before * 1.25 + 8,
   bytes: (before) => before * 1.25 + mebibyte,
@@ -135,7 +135,8 @@ async function work(session: SqlSession, writer: number, over: AbortSignal): Pro
     await session.execute('UPDATE there SET amount = amount + 1 WHERE id = $1', [writer]);
     await session.rows("SELECT pg_notify('news', $1)", [String(count)]);
     await session.query('COMMIT');
-    if (count % 40 === 20 * writer)
+    // In bursts, like migrations.
+    for (let left = count % 100 === 0 ? 15 : 0; left > 0; left -= 1)
       for (const statement of [
         'CREATE TABLE # (id serial PRIMARY KEY, n int)',
         'INSERT INTO # (n) VALUES (1)',
@@ -215,22 +216,20 @@ it(
     );
     const [transfers] = await Promise.all([Promise.all(writers), backUpAndMeasure()]);
 
-    const peak = (name: string, third: number): number =>
-      Math.max(
-        ...samples
-          .slice((third * samples.length) / 3, ((third + 1) * samples.length) / 3)
-          .map((one) => one.get(name) ?? 0),
-      );
-    const names = [...(samples.at(-1)?.keys() ?? [])].filter((name) => peak(name, 2) > peak(name, 1));
+    const mean = (name: string, third: number): number => {
+      const part = samples.slice((third * samples.length) / 3, ((third + 1) * samples.length) / 3);
+      return Math.round(part.reduce((sum, one) => sum + (one.get(name) ?? 0), 0) / part.length);
+    };
+    const names = [...(samples.at(-1)?.keys() ?? [])].filter((name) => mean(name, 2) > mean(name, 1));
     const course = (name: string): string =>
-      `${name}: ${[0, 1, 2].map((third) => peak(name, third)).join(' → ')}`;
+      `${name}: ${[0, 1, 2].map((third) => mean(name, third)).join(' → ')}`;
     console.info(
-      `peaks of each third, after ${transfers.join(' and ')} transfers\n${names.map(course).join('\n')}`,
+      `means of each third, after ${transfers.join(' and ')} transfers\n${names.map(course).join('\n')}`,
     );
     const grown = names.filter(
       (name) =>
         !growing.some((known) => known.test(name)) &&
-        peak(name, 2) > (allowed[name.split(' ')[0] ?? '']?.(peak(name, 1)) ?? 0),
+        mean(name, 2) > (allowed[name.split(' ')[0] ?? '']?.(mean(name, 1)) ?? 0),
     );
     expect.soft(grown.map(course)).toEqual([]);
 
