@@ -304,6 +304,71 @@ test('backups, switchovers and rebuilds run while a move copies files, and every
   await installation.done('delete_cluster', { cluster_id: cluster });
 });
 
+test.each(['first', 'later'])(
+  'the time after a split can be restored if a %s backup is requested during the split',
+  async (which) => {
+    const cluster = await filledCluster(1);
+    const [first = ''] = await shardsOf(cluster);
+    if (which === 'later') await backUp(cluster);
+    const paras = {
+      cluster_id: cluster,
+      shard_id: first,
+      table_list: 'postgres.public.t',
+      cutover: 'manual',
+    };
+    const split = await installation.submit('split_shard', paras);
+    await untilCutover(split);
+    const backup = await installation.submit('manual_backup_cluster', { cluster_id: cluster, urgent: '1' });
+    await write(cluster);
+    expect((await installation.client.job(backup)).waiting_for).toHaveLength(1);
+    await cutOver(cluster, split);
+    expect(await installation.ended(backup)).toMatchObject({ status: 'done', error: null });
+    await expectRestored(await write(cluster), 2);
+    await installation.done('delete_cluster', { cluster_id: cluster });
+  },
+);
+
+test('a replica of the new shard that was stopped while files were copied gets the moved table', async () => {
+  const cluster = await filledCluster(2, { ha_mode: 'rbr', nodes: '3' });
+  const [first = '', second = ''] = await shardsOf(cluster);
+  await query(
+    cluster,
+    `CREATE TABLE large (id int PRIMARY KEY, v text) WITH (shard = ${first})`,
+    "INSERT INTO large SELECT i, repeat('x', 2000) FROM generate_series(1, 2500) i",
+  );
+  const replica = { ...(await nodeOf(second, 'replica')), machine_type: 'storage' };
+  const move = await installation.submit('expand_cluster', {
+    cluster_id: cluster,
+    src_shard_id: first,
+    dst_shard_id: second,
+    table_list: 'postgres.public.large',
+    pv_limit: '1',
+  });
+  await eventually(async () => {
+    const { steps } = await installation.client.job(move);
+    expect(steps.find(({ state }) => state === 'running')?.title).toBe('copy the files of the tables');
+  }, waitMs);
+  const paras = { cluster_id: cluster, move_id: String(move) };
+  await installation.emit({ version: '1.0', job_type: 'pause_move', paras });
+  await eventually(async () => {
+    expect((await installation.client.job(move)).notes.join()).toContain('paused');
+  }, 20_000);
+  await installation.done('control_instance', { ...replica, control: 'stop' });
+  await installation.emit({ version: '1.0', job_type: 'resume_move', paras });
+  await eventually(async () => {
+    expect((await installation.client.job(move)).notes.join()).toContain('is stopped');
+  }, waitMs);
+  await installation.done('control_instance', { ...replica, control: 'start' });
+  expect(await installation.ended(move)).toMatchObject({ status: 'done', error: null });
+  await expectHealthy(installation.client);
+  expect(
+    await probe.rows("SELECT job_id FROM kluster_jobs WHERE job_type = 'rebuild_node' AND job_id > ?", [
+      move,
+    ]),
+  ).toEqual([]);
+  await installation.done('delete_cluster', { cluster_id: cluster });
+});
+
 test('a group accepts a transaction above 150 MB, also from the restore of a table', async () => {
   const cluster = await createCluster(1, { ha_mode: 'mgr', nodes: '3', backup_encrypt_key: '123' });
   await query(

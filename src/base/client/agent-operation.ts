@@ -38,9 +38,12 @@ export async function runOperation(
 ): Promise<Json> {
   let view = await host.beginOperation(key, { kind, request }, { signal });
   const reached = trackProgress(signal);
+  const isRepeating = watchRestarts();
   for (let looks = 1; view.state === 'running'; looks += 1) {
-    reached(view.advances ?? view.progress?.done ?? 0);
-    if (view.progress !== null) onProgress?.(view.progress);
+    if (!isRepeating(view)) {
+      reached(view.advances ?? view.progress?.done ?? 0);
+      if (view.progress !== null) onProgress?.(view.progress);
+    }
     const waitMs = doubledDelayMs(polling, looks);
     const nextAt = performance.now() + waitMs;
     view = await whileAgentRestarts(() => host.operation(key, { signal, waitMs }), { signal });
@@ -49,6 +52,19 @@ export async function runOperation(
   }
   if (view.error === null) return view.result;
   throw fromReport(view.error);
+}
+
+const mostRestarts = 3;
+
+/** The returned function tells whether the agent has begun the work again and again without getting further. That is no progress. */
+function watchRestarts(): (view: OperationView) => boolean {
+  let [last, furthest, restarts] = [0, 0, 0];
+  return ({ advances = 0 }) => {
+    if (advances < last) restarts += 1;
+    if (advances > furthest) [furthest, restarts] = [advances, 0];
+    last = advances;
+    return restarts > mostRestarts;
+  };
 }
 
 /**

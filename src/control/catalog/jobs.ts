@@ -17,6 +17,7 @@ import {
   type StoredStep,
 } from './job-records.ts';
 import { firstRow, numberOf, textOf, type Sql, type SqlRow } from './database/sql.ts';
+import { dateOf } from './database/columns.ts';
 
 /** Changes of a job that are stored in one transaction. */
 export interface JobChanges {
@@ -273,11 +274,30 @@ export async function begunRequests(
   );
 }
 
-/**
- * Unfinished jobs that hold the lock or wait for it. As in `LockQueue`, a job that waits for the lock of a backup does not
- * count for its other locks.
- */
+/** The same for all that have not ended. `ageMs`: since the start, or since the submission while the job is queued. */
+export async function requestsWithAge(
+  sql: Sql,
+  jobType: string,
+): Promise<readonly { readonly paras: JsonObject; readonly ageMs: number }[]> {
+  return await sql.rows(
+    `SELECT job_id, paras, COALESCE(started_at, submitted_at) AS since FROM kluster_jobs
+      WHERE phase IN ('queued', 'forward', 'undoing') AND job_type = ?`,
+    [jobType],
+    (row) => ({ ...parseRequest(row), ageMs: Date.now() - dateOf(row, 'since').getTime() }),
+  );
+}
+
+/** Unfinished jobs that hold the lock or wait for it. */
 export async function jobsUnderLock(sql: Sql, lock: string): Promise<readonly JobId[]> {
+  return await sql.rows(
+    'SELECT job_id FROM kluster_job_locks WHERE lock_name = ? ORDER BY job_id',
+    [lock],
+    parseJobId,
+  );
+}
+
+/** The same without the jobs that wait for a backup, which may take hours. */
+export async function jobsBeforeRepair(sql: Sql, lock: string): Promise<readonly JobId[]> {
   return await sql.rows(
     `SELECT own.job_id FROM kluster_job_locks AS own
       WHERE own.lock_name = ? AND NOT EXISTS (

@@ -277,11 +277,14 @@ export class JobEngine<Services> implements JobDirectory {
     }
   }
 
-  /** Like `waitFor`, for a step. The job runs in the place of the step's job, and the wait counts as progress while it is under way. */
-  async waitForChild(id: JobId, signal: AbortSignal): Promise<JobView> {
+  /**
+   * Like `waitFor`, for a step. The job runs in the place of the step's job, and the wait counts as progress while it is under way.
+   * @param parent null for a job of another installation
+   */
+  async waitForChild(id: JobId, parent: JobId | null, signal: AbortSignal): Promise<JobView> {
     const look = (): void => {
-      this.#scheduler.hurry(id);
-      if (this.#scheduler.isUnderWay(id)) reportProgress(signal);
+      this.#scheduler.hurry(id, parent);
+      if (this.#scheduler.isUnderWay(id, parent)) reportProgress(signal);
     };
     look();
     return await whileWatching({ signal, everyMs: adoptionMs, look }, () => this.waitFor(id, signal));

@@ -27,18 +27,30 @@ export interface Guests {
   readonly endedRepairs: number;
 }
 
-interface Entry {
+/** See `Mission.priority`. */
+export type Priority = 'background' | 'urgent' | 'switch' | 'repair' | 'removal';
+
+interface Kind {
+  readonly priority?: Priority | undefined;
+  /** Whose nodes it changes. 0: no storage nodes. Absent: unknown. */
+  readonly shard?: number | undefined;
+}
+
+interface Entry extends Kind {
   readonly locks: readonly string[];
-  /** Null for other jobs. */
-  readonly repair: { readonly shard: number | null } | null;
   begun: boolean;
   sharing: Sharing;
   endedRepairs: number;
 }
 
-function admits({ sharing: { repairs, exceptShard, backups } }: Entry, { repair, locks }: Entry): boolean {
-  if (repair === null) return backups && locks.every(isBackupLock);
-  return repairs && (exceptShard === undefined || (repair.shard !== null && repair.shard !== exceptShard));
+const changesNodes = ({ priority }: Kind): boolean => priority === 'repair' || priority === 'removal';
+
+const areDifferent = (one: Kind['shard'], other: Kind['shard']): boolean =>
+  one !== undefined && other !== undefined && one !== other;
+
+function admits({ sharing: { repairs, exceptShard, backups } }: Entry, guest: Entry): boolean {
+  if (!changesNodes(guest)) return backups && guest.locks.every(isBackupLock);
+  return repairs && (exceptShard === undefined || areDifferent(guest.shard, exceptShard));
 }
 
 /**
@@ -46,18 +58,15 @@ function admits({ sharing: { repairs, exceptShard, backups } }: Entry, { repair,
  * started or has a smaller id. A job takes all its locks together before it starts, so there are no
  * deadlocks, and no job waits for ever. This is the in-memory copy of `kluster_job_locks`.
  *
- * Three exceptions:
- * - A repair passes the waiting jobs that are no repairs.
- * - While a job waits for the lock of a backup, later jobs may take its other locks. Otherwise they would all wait for the backup.
- * - A running job can share its locks with repairs and backups. These then also pass the jobs that wait for it.
+ * Only repairs, switches and backups pass waiting jobs, and never one with the same subject. A running job can share its locks.
  */
 export class LockQueue {
   readonly #entries = new Map<JobId, Entry>();
   readonly #jobsByLock = new Map<string, Set<JobId>>();
 
-  add(job: JobId, locks: readonly string[], begun: boolean, repair: Entry['repair'] = null): void {
+  add(job: JobId, locks: readonly string[], begun: boolean, kind: Kind = {}): void {
     if (this.#entries.has(job)) throw new Error(`job ${String(job)} is in the lock queue already`);
-    this.#entries.set(job, { locks, repair, begun, sharing: noSharing, endedRepairs: 0 });
+    this.#entries.set(job, { ...kind, locks, begun, sharing: noSharing, endedRepairs: 0 });
     for (const lock of locks) {
       const jobs = this.#jobsByLock.get(lock);
       if (jobs === undefined) this.#jobsByLock.set(lock, new Set([job]));
@@ -80,7 +89,7 @@ export class LockQueue {
   guests(job: JobId): Guests {
     const running = this.neighbours(job, { begun: true });
     return {
-      repairs: running.filter((other) => this.#entry(other).repair !== null),
+      repairs: running.filter((other) => changesNodes(this.#entry(other))),
       unwanted: running.filter((other) => !admits(this.#entry(job), this.#entry(other))),
       endedRepairs: this.#entries.get(job)?.endedRepairs ?? 0,
     };
@@ -102,7 +111,7 @@ export class LockQueue {
   remove(job: JobId): readonly JobId[] {
     const neighbours = this.neighbours(job, { begun: false });
     const entry = this.#entries.get(job);
-    if (entry?.begun === true && entry.repair !== null)
+    if (entry?.begun === true && changesNodes(entry))
       for (const host of this.neighbours(job, { begun: true })) this.#entry(host).endedRepairs += 1;
     for (const lock of this.#entries.get(job)?.locks ?? []) {
       const jobs = this.#jobsByLock.get(lock);
@@ -129,20 +138,23 @@ export class LockQueue {
   #firstBefore(job: JobId, lock: string): JobId | undefined {
     const own = this.#entry(job);
     const others = [...(this.#jobsByLock.get(lock) ?? [])].filter((other) => other !== job);
-    const holders = others.filter((other) => this.#entry(other).begun);
-    const refusing = (entry: Entry): JobId | undefined =>
-      holders.find((holder) => !admits(this.#entry(holder), entry));
-    const goesFirst = (other: JobId): boolean => {
-      const entry = this.#entry(other);
-      if (entry.begun || refusing(entry) !== undefined) return false;
-      return own.repair === null ? isBackupLock(lock) || !this.#waitsForBackup(other) : entry.repair !== null;
-    };
     return (
-      refusing(own) ??
+      others.find((other) => this.#entry(other).begun && !admits(this.#entry(other), own)) ??
       others
-        .filter((other) => other < job)
+        .filter((other) => other < job && !this.#entry(other).begun)
         .sort((one, other) => one - other)
-        .find(goesFirst)
+        .find((older) => !this.#passes(own, older))
+    );
+  }
+
+  #passes(own: Entry, job: JobId): boolean {
+    const older = this.#entry(job);
+    if (own.priority === 'repair') return !changesNodes(older) || areDifferent(own.shard, older.shard);
+    if (own.priority === 'switch') return older.priority !== 'switch';
+    // Not a job that waits only for backups: it might never start.
+    return (
+      own.locks.every(isBackupLock) &&
+      older.locks.some((lock) => !isBackupLock(lock) && this.#firstBefore(job, lock) !== undefined)
     );
   }
 
@@ -150,10 +162,5 @@ export class LockQueue {
     const entry = this.#entries.get(job);
     if (entry === undefined) throw new Error(`job ${String(job)} is not in the lock queue`);
     return entry;
-  }
-
-  #waitsForBackup(job: JobId): boolean {
-    const { locks = [] } = this.#entries.get(job) ?? {};
-    return locks.some((lock) => isBackupLock(lock) && this.#firstBefore(job, lock) !== undefined);
   }
 }

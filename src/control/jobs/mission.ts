@@ -7,6 +7,7 @@ import type { Json, JsonObject } from '../../base/core/json.ts';
 import type { Touched } from '../../base/core/parameters/references.ts';
 import type { Leftovers } from './leftovers.ts';
 import type { PlanNode, StepContext, StepWork } from './plan.ts';
+import type { Priority } from './lock-queue.ts';
 
 /** Job states as spelled in the API and in `cluster_general_job_log.status`. */
 export type JobStatus = 'not_started' | 'ongoing' | 'done' | 'failed';
@@ -116,10 +117,12 @@ export interface Mission<
    * Absent: the job waits for one of the places (`places.ts`).
    * - `background`: regular work, which gets only some of them.
    * - `urgent`: it needs no place, because applications wait for it.
+   * - `switch`: urgent, and it passes waiting jobs.
    * - `repair`: urgent, and it changes only nodes, in ways that a move of tables survives. It passes waiting jobs, and may run
    *   under the locks of another job: see `StepContext.share`.
+   * - `removal`: like a repair, but it passes no job, because an older one may need the node.
    */
-  readonly priority?: 'background' | 'urgent' | 'repair';
+  readonly priority?: Priority | ((paras: JsonObject) => Priority);
   readonly touches: Touched;
   /** Absent if a restore or a promotion in the middle of such a job has nothing to clean up. */
   readonly leftovers?: Leftovers<Services>;

@@ -5,9 +5,13 @@ export interface Claim {
   readonly id: JobId;
   readonly clusters: readonly number[];
   readonly isBackground: boolean;
+  readonly isBackup: boolean;
 }
 
-/** Limits how many routine jobs run. Background work gets at most half of the places, and one cluster a quarter. */
+/**
+ * Limits how many routine jobs run. One cluster gets at most a quarter of the places. Background work gets half of them, of which
+ * half are only for backups.
+ */
 export class Places {
   readonly #count: number;
   readonly #taken = new Map<JobId, Claim>();
@@ -20,11 +24,13 @@ export class Places {
   next<Wanting extends Claim>(wanting: readonly Wanting[]): Wanting | undefined {
     const taken = [...this.#taken.values()];
     if (taken.length >= this.#count) return undefined;
-    const takesBackground = taken.filter(({ isBackground }) => isBackground).length < this.#count / 2;
+    const background = taken.filter(({ isBackground }) => isBackground);
+    const takesBackup = background.length < this.#count / 2;
+    const takesOther = takesBackup && background.filter(({ isBackup }) => !isBackup).length < this.#count / 4;
     const runningOf = ({ clusters }: Claim): number =>
       taken.filter((other) => other.clusters.some((id) => clusters.includes(id))).length;
     return wanting
-      .filter(({ isBackground }) => takesBackground || !isBackground)
+      .filter(({ isBackground, isBackup }) => !isBackground || (isBackup ? takesBackup : takesOther))
       .map((claim) => ({ claim, running: runningOf(claim) }))
       .filter(({ running }) => running < this.#count / 4)
       .sort((one, other) => one.running - other.running || one.claim.id - other.claim.id)[0]?.claim;

@@ -15,6 +15,8 @@ import type { AnyMission, AnyParas, JobView } from './mission.ts';
 import type { MissionRegistry } from './mission-registry.ts';
 import { maskerOf, secretValues } from './secrets.ts';
 import { Places, type Claim } from './places.ts';
+import { shardOfJob } from './job-shard.ts';
+import { isBackupLock } from '../../base/core/backups/lock.ts';
 
 /** An unfinished job of this manager. */
 interface ActiveJob<Services> extends Claim {
@@ -22,6 +24,8 @@ interface ActiveJob<Services> extends Claim {
   readonly feed: EventFeed<JobEvent>;
   readonly recorder: JobRecorder;
   readonly mission: AnyMission<Services> | undefined;
+  /** The jobs that its steps have waited for. */
+  readonly children: Set<JobId>;
   run: JobRun<Services> | undefined;
   /** Settles when the job no longer runs; never rejects. */
   task: Promise<void> | undefined;
@@ -80,15 +84,18 @@ export class Scheduler<Services> {
   }
 
   /** The job needs no place of its own, because a running job waits for it. */
-  hurry(id: JobId): void {
-    if (this.#jobs.get(id)?.state.phase !== 'queued' || this.#urgent.has(id)) return;
-    this.#urgent.add(id);
+  hurry(id: JobId, parent: JobId | null): void {
+    if (parent !== null) this.#jobs.get(parent)?.children.add(id);
+    const job = this.#jobs.get(id);
+    if (job?.state.phase === 'queued' && job.task === undefined) this.#urgent.add(id);
+    this.#places.release(id);
     this.#pump();
   }
 
-  /** Whether the job runs, or waits only for jobs that do. Their steps have deadlines, so it will end. */
-  isUnderWay(id: JobId): boolean {
+  /** Whether the job runs, or waits only for jobs that do, and not for its parent. Their steps have deadlines, so it will end. */
+  isUnderWay(id: JobId, parent: JobId | null): boolean {
     return [...this.#withBlockers([id])].every((one) => {
+      if (one === parent) return false;
       const job = this.#jobs.get(one);
       return job?.mission !== undefined && (job.task === undefined || this.#running.has(one));
     });
@@ -136,17 +143,30 @@ export class Scheduler<Services> {
     const mission = missions.find(state.jobType);
     const memo = () => memoOf(state.view, mission, environment.logger);
     const recorder = new JobRecorder(environment, { state, feed, memo });
+    const { paras } = state.view;
+    const priority = typeof mission?.priority === 'function' ? mission.priority(paras) : mission?.priority;
     const claim = {
       id: job.id,
       clusters: job.clusters ?? [],
-      isBackground: mission?.priority === 'background',
+      isBackground: priority === 'background',
+      isBackup: state.locks.some(isBackupLock),
     };
-    const active = { ...claim, state, feed, recorder, mission, run: undefined, task: undefined };
+    const active = {
+      ...claim,
+      state,
+      feed,
+      recorder,
+      mission,
+      children: new Set<JobId>(),
+      run: undefined,
+      task: undefined,
+    };
     this.#jobs.set(state.id, active);
-    const shard = Number(state.view.paras['shard_id']);
-    const repair = mission?.priority === 'repair' ? { shard: shard > 0 ? shard : null } : null;
-    this.#locks.add(state.id, state.locks, state.phase !== 'queued', repair);
-    if (repair !== null || mission?.priority === 'urgent') this.#urgent.add(state.id);
+    this.#locks.add(state.id, state.locks, state.phase !== 'queued', {
+      priority,
+      shard: shardOfJob(paras, state.locks),
+    });
+    if (priority !== undefined && priority !== 'background') this.#urgent.add(state.id);
     return active;
   }
 
@@ -174,10 +194,13 @@ export class Scheduler<Services> {
     return this.#places.next([...this.#ready].flatMap((id) => this.#jobs.get(id) ?? []));
   }
 
-  /** These jobs, and all whose locks they wait for, also indirectly. */
+  /** These jobs, and all that they wait for, also indirectly. */
   #withBlockers(jobs: Iterable<JobId>): ReadonlySet<JobId> {
     const all = new Set(jobs);
-    for (const id of all) for (const { job } of this.#locks.waitingFor(id)) all.add(job);
+    for (const id of all) {
+      for (const { job } of this.#locks.waitingFor(id)) all.add(job);
+      for (const child of this.#jobs.get(id)?.children ?? []) if (this.#jobs.has(child)) all.add(child);
+    }
     return all;
   }
 

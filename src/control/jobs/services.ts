@@ -143,7 +143,7 @@ export interface ManagersAuthority {
 export interface JobRunner {
   submit(submission: JobSubmission): Promise<JobId>;
   waitFor(id: JobId, signal: AbortSignal): Promise<JobView>;
-  waitForChild(id: JobId, signal: AbortSignal): Promise<JobView>;
+  waitForChild(id: JobId, parent: JobId | null, signal: AbortSignal): Promise<JobView>;
   cancel(id: JobId): Promise<void>;
 }
 
@@ -151,7 +151,7 @@ export interface JobRunner {
 export const lateRunner = (engine: () => JobRunner): JobRunner => ({
   submit: (submission) => engine().submit(submission),
   waitFor: (id, signal) => engine().waitFor(id, signal),
-  waitForChild: (id, signal) => engine().waitForChild(id, signal),
+  waitForChild: (id, parent, signal) => engine().waitForChild(id, parent, signal),
   cancel: (id) => engine().cancel(id),
 });
 

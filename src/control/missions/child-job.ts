@@ -40,7 +40,8 @@ export function childJob({ jobType, paras, result, notes, undo, ...step }: Child
       const { catalog, jobs } = context.services;
       const found = await catalog.database.read((sql) => findIdempotentJob(sql, keyOf(context, jobType)));
       if (found !== undefined) await jobs.cancel(found.id).catch(ignoreEnded);
-      const ended = found === undefined ? null : await jobs.waitForChild(found.id, context.signal);
+      const ended =
+        found === undefined ? null : await jobs.waitForChild(found.id, context.jobId, context.signal);
       await undo?.(context, ended);
     },
   };
@@ -59,7 +60,7 @@ export function submitJob(context: Context, jobType: string, paras: JsonObject):
 /** @throws KlusterError with the error of the other job */
 export async function runJob(context: Context, jobType: string, paras: JsonObject): Promise<JobView> {
   const id = await submitJob(context, jobType, paras);
-  const job = await context.services.jobs.waitForChild(id, context.signal);
+  const job = await context.services.jobs.waitForChild(id, context.jobId, context.signal);
   if (job.status === 'done') return job;
   const message = `job ${String(id)} (${jobType}): ${job.error?.message ?? 'it failed'}`;
   throw fromReport({ kind: '', ...job.error, message });

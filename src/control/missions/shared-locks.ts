@@ -4,6 +4,7 @@ import { reportProgress } from '../../base/core/progress.ts';
 import { sleep } from '../../base/core/timing.ts';
 import { noSharing, type Sharing } from '../jobs/lock-queue.ts';
 import type { Step, StepContext } from '../jobs/plan.ts';
+import { isLastingFault } from '../../base/engines/faults.ts';
 
 type Context = Pick<StepContext<unknown>, 'share' | 'signal' | 'note'>;
 
@@ -19,7 +20,7 @@ export const allowRepairs = ({ share }: Context, isAllowed: boolean): readonly J
   share(isAllowed ? repairsAndBackups : noSharing).repairs;
 
 /** Sets the sharing, and waits for the end of the running jobs that it excludes. */
-export async function shareOnly(context: Context, sharing: Sharing): Promise<void> {
+async function shareOnly(context: Context, sharing: Sharing): Promise<void> {
   for (let noted: JobId | undefined; ; await sleep(pollMs, context.signal)) {
     const [other] = context.share(sharing).unwanted;
     if (other === undefined) return;
@@ -30,9 +31,15 @@ export async function shareOnly(context: Context, sharing: Sharing): Promise<voi
   }
 }
 
+/** Waits until no other job uses the locks. Repairs may still start while a backup runs. */
+export async function untilAlone(context: Context): Promise<void> {
+  await shareOnly(context, { repairs: true, backups: false });
+  await shareOnly(context, noSharing);
+}
+
 /**
  * Runs long work while other jobs use the locks of its job. Work that fails beside a repair begins again after it, so repairs use
- * up no attempts. No repair runs at the end.
+ * up no attempts. A permanent error is not repeated: the next try might not find it. No repair runs at the end.
  */
 export async function besideOthers<T>(
   context: Context,
@@ -47,7 +54,8 @@ export async function besideOthers<T>(
     // Without a repair nothing is shared any more: the work may have waited for the last backup.
     if (context.share(noSharing).repairs.length > 0) await shareOnly(context, { ...sharing, repairs: false });
     if (outcome.status === 'fulfilled') return outcome.value;
-    if (context.share(noSharing).endedRepairs === endedRepairs) throw outcome.reason;
+    const wasDisturbed = context.share(noSharing).endedRepairs > endedRepairs;
+    if (!wasDisturbed || isLastingFault(outcome.reason)) throw outcome.reason;
     await context.note(`the work begins again after a repair: ${errorText(outcome.reason)}`);
   }
 }
@@ -56,4 +64,11 @@ export async function besideOthers<T>(
 export const sharedStep = <Services>(sharing: Sharing, step: Step<Services>): Step<Services> => ({
   ...step,
   run: (context) => besideOthers(context, sharing, () => step.run(context)),
+});
+
+/** The same step, which shares its locks with no backup. */
+export const withoutBackups = <Services>(step: Step<Services>): Step<Services> => ({
+  ...step,
+  run: (context) =>
+    step.run({ ...context, share: (sharing) => context.share({ ...sharing, backups: false }) }),
 });

@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { jobsUnderLock } from '../../../src/control/catalog/jobs.ts';
+import { jobsBeforeRepair } from '../../../src/control/catalog/jobs.ts';
 import { textOf } from '../../../src/control/catalog/database/sql.ts';
 import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
 import { jobId } from '../../../src/base/core/ids.ts';
@@ -300,7 +300,7 @@ describe('locks', () => {
     expect(listed.map(({ id }) => id)).toEqual([third, second]);
   });
 
-  it('let jobs and repairs pass a job that waits for a backup', async () => {
+  it('do not keep a repair from being submitted while a job waits for a backup', async () => {
     const gate = new Gate();
     const scripted = await suite.start({
       slow: { plan: () => step('wait', { run: ({ signal }) => gate.pass(signal).then(() => null) }) },
@@ -308,9 +308,8 @@ describe('locks', () => {
     });
     const backup = await scripted.submit('slow', { locks: ['backup:1'] });
     const move = await scripted.submit('quick', { locks: ['cluster:1', 'backup:1'] });
-    const under = (lock: string) => suite.database.read((sql) => jobsUnderLock(sql, lock));
+    const under = (lock: string) => suite.database.read((sql) => jobsBeforeRepair(sql, lock));
     expect([await under('cluster:1'), await under('backup:1')]).toEqual([[], [backup, move]]);
-    expect((await scripted.run('quick', { locks: ['cluster:1'] })).status).toBe('done');
     gate.open();
     expect((await scripted.ended(move)).status).toBe('done');
   });
@@ -387,10 +386,14 @@ describe('when all places are taken', () => {
       plan: () =>
         step('parent', {
           deadlineMs: 2500,
-          async run({ signal }) {
+          async run({ jobId: parent, signal }) {
             await scripted.submit('older', { locks: ['a'] });
             return (
-              await scripted.engine.waitForChild(await scripted.submit('child', { locks: ['a'] }), signal)
+              await scripted.engine.waitForChild(
+                await scripted.submit('child', { locks: ['a'] }),
+                parent,
+                signal,
+              )
             ).status;
           },
         }),

@@ -66,7 +66,7 @@ test('a machine copies two clusters at a time, those with the oldest backups fir
       logger: pino({ level: 'silent' }),
       clusters: () => Promise.resolve([...fifty.slice(1, 49), due(50)]),
       hasGap: () => false,
-      load: () => Promise.resolve({ nodes, running: [1] }),
+      load: () => Promise.resolve({ nodes, running: [{ cluster: 1, ageMs: 0 }] }),
       submit: ({ paras }) => Promise.resolve(jobId(submitted.push(paras))),
     },
     new AbortController().signal,

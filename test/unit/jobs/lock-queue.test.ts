@@ -16,10 +16,10 @@ const backup = backupLock(7);
 function mayBegin(job: ModelJob, all: readonly ModelJob[]): boolean {
   const before = (one: ModelJob, lock: string): readonly ModelJob[] =>
     all.filter((other) => other !== one && other.locks.has(lock) && (other.begun || other.id < one.id));
-  const waitsForBackup = (one: ModelJob): boolean =>
-    !one.begun && one.locks.has(backup) && before(one, backup).length > 0;
+  const isPassed = (one: ModelJob): boolean =>
+    !one.begun && [...one.locks].some((lock) => lock !== backup && before(one, lock).length > 0);
   return [...job.locks].every((lock) =>
-    before(job, lock).every((other) => lock !== backup && waitsForBackup(other)),
+    before(job, lock).every((other) => lock === backup && job.locks.size === 1 && isPassed(other)),
   );
 }
 
@@ -111,18 +111,15 @@ describe('LockQueue', () => {
     );
   });
 
-  it('lets jobs pass a job that waits for a backup, but only until the backup has ended', () => {
+  it('lets neither a routine job nor a backup pass a job that waits only for a backup', () => {
     const queue = new LockQueue();
     queue.add(jobId(1), [backup], true);
     queue.add(jobId(2), ['cluster:7', backup], false);
     queue.add(jobId(3), ['cluster:7'], false);
-    expect(queue.waitingFor(jobId(3))).toEqual([]);
-    queue.begin(jobId(3));
-    queue.add(jobId(4), ['cluster:7'], false);
+    queue.add(jobId(4), [backup], false);
+    expect(queue.waitingFor(jobId(3))).toEqual([{ lock: 'cluster:7', job: 2 }]);
     queue.remove(jobId(1));
-    expect(queue.remove(jobId(3))).toEqual([2, 4]);
-    expect(queue.waitingFor(jobId(2))).toEqual([]);
-    expect(queue.waitingFor(jobId(4))).toEqual([{ lock: 'cluster:7', job: 2 }]);
+    expect(queue.waitingFor(jobId(4))).toEqual([{ lock: backup, job: 2 }]);
   });
 
   it('lets repairs start one by one while a job allows it, also before other waiting jobs', () => {
@@ -130,8 +127,8 @@ describe('LockQueue', () => {
     const [move, other, repair, next] = [jobId(1), jobId(2), jobId(3), jobId(4)];
     queue.add(move, ['cluster:7', backup], true);
     queue.add(other, ['cluster:7'], false);
-    queue.add(repair, ['cluster:7'], false, { shard: null });
-    queue.add(next, ['cluster:7'], false, { shard: null });
+    queue.add(repair, ['cluster:7'], false, { priority: 'repair' });
+    queue.add(next, ['cluster:7'], false, { priority: 'repair' });
     const holders = () => [other, repair, next].map((job) => queue.waitingFor(job)[0]?.job ?? null);
     expect(holders()).toEqual([move, move, move]);
     queue.share(move, { repairs: true, backups: true });
@@ -161,8 +158,8 @@ describe('LockQueue', () => {
     const queue = new LockQueue();
     const move = jobId(1);
     queue.add(move, ['cluster:7', backup], true);
-    for (const [index, shard] of [2, null, 1].entries())
-      queue.add(jobId(2 + index), ['cluster:7'], false, { shard });
+    for (const [index, shard] of [2, 2, 1].entries())
+      queue.add(jobId(2 + index), ['cluster:7'], false, { priority: 'repair', shard });
     queue.add(jobId(5), [backup], false);
     queue.share(move, { repairs: true, exceptShard: 2, backups: false });
     expect([2, 3, 4, 5].filter((id) => queue.waitingFor(jobId(id)).length === 0)).toEqual([4]);

@@ -7,6 +7,7 @@ const claim = (cluster: number, isBackground = false): Claim => ({
   id: jobId((lastId += 1)),
   clusters: [cluster],
   isBackground,
+  isBackup: isBackground,
 });
 
 /** The clusters of the jobs that get one of 32 places, in this order. */

@@ -1,6 +1,8 @@
 import { numberOf, textOf, type SqlParameter, type SqlRow, type SqlSession } from '../sql.ts';
 import { quoteIdentifier, quoteTable } from './session/quote.ts';
 import type { TableName } from './user-tables.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { KlusterError } from '../../core/errors/kluster-error.ts';
 
 /** Rows of a table between two primary keys, to work on a large table in pieces. */
 
@@ -11,6 +13,8 @@ interface KeyColumn {
   readonly name: string;
   /** The parameter for a value. Texts would be compared with numbers as floating-point numbers, which are inexact. */
   readonly place: string;
+  /** Whether it is sorted by a number, but its values are texts or bytes. Keys then contain the number. */
+  readonly isNumbered?: boolean;
 }
 
 /** What is needed to read and write the rows of a table. */
@@ -55,7 +59,11 @@ export async function readColumns(
   );
   const key = columns
     .filter((row) => row['place'] !== null)
-    .map((row) => ({ name: textOf(row, 'name'), place: placeOf(textOf(row, 'kind'), textOf(row, 'type')) }));
+    .map((row) => ({
+      name: textOf(row, 'name'),
+      place: placeOf(textOf(row, 'kind'), textOf(row, 'type')),
+      isNumbered: numberedKinds.has(textOf(row, 'kind')),
+    }));
   if (key.length === 0) throw new TypeError(`${database}.${table} has no primary key`);
   const stored = columns.filter((row) => textOf(row, 'formula') === '').map((row) => textOf(row, 'name'));
   return { key, stored };
@@ -71,8 +79,12 @@ export async function averageBytes(session: SqlSession, { database, table }: Tab
   return row === undefined ? 0 : numberOf(row, 'bytes');
 }
 
+const numberedKinds: ReadonlySet<string> = new Set(['bit', 'enum', 'set']);
+
 function placeOf(kind: string, type: string): string {
-  if (kind.endsWith('int')) return type.includes('unsigned') ? 'CAST(? AS UNSIGNED)' : 'CAST(? AS SIGNED)';
+  if (kind.endsWith('int') && !type.includes('unsigned')) return 'CAST(? AS SIGNED)';
+  // As UNSIGNED, a parameter above 2^63 would get another value.
+  if (kind.endsWith('int') || numberedKinds.has(kind)) return 'CAST(? AS DECIMAL(20,0))';
   const [size] = /\(\d+,\d+\)/.exec(type) ?? [];
   return kind === 'decimal' && size !== undefined ? `CAST(? AS DECIMAL${size})` : '?';
 }
@@ -106,6 +118,18 @@ function limit(
 
 const listed = (names: readonly string[]): string => names.map(quoteIdentifier).join(', ');
 
+/** Another name for a number, so that ORDER BY still means the column and uses the index. */
+const labelOf = ({ name, isNumbered }: KeyColumn, index: number): string =>
+  isNumbered === true ? `kluster key ${String(index)}` : name;
+
+const selected = (key: readonly KeyColumn[]): string =>
+  key
+    .map(
+      (column, index) =>
+        `${quoteIdentifier(column.name)}${column.isNumbered === true ? ' + 0' : ''} AS ${quoteIdentifier(labelOf(column, index))}`,
+    )
+    .join(', ');
+
 /** Null: the table is empty. */
 export async function highestKey(
   session: SqlSession,
@@ -115,11 +139,11 @@ export async function highestKey(
   const names = key.map(({ name }) => name);
   const order = names.map((name) => `${quoteIdentifier(name)} DESC`).join(', ');
   const [row] = await session.rows(
-    `SELECT ${listed(names)} FROM ${quoteTable(table)} ORDER BY ${order} LIMIT 1`,
+    `SELECT ${selected(key)} FROM ${quoteTable(table)} ORDER BY ${order} LIMIT 1`,
     [],
     { timeoutMs: rangeMs },
   );
-  return row === undefined ? null : valuesOf(row, names);
+  return row === undefined ? null : valuesOf(row, key.map(labelOf));
 }
 
 /** The key of the last of the next `count` rows; null if there are fewer rows. */
@@ -141,12 +165,18 @@ export async function nextKey(
   const names = columns.key.map(({ name }) => name);
   const where = within(columns, { after, upTo });
   const [row] = await session.rows(
-    `SELECT ${listed(names)} FROM ${quoteTable(table)} WHERE ${where.text}
+    `SELECT ${selected(columns.key)} FROM ${quoteTable(table)} WHERE ${where.text}
       ORDER BY ${listed(names)} LIMIT 1 OFFSET ${String(count - 1)}`,
     where.parameters,
     { timeoutMs: rangeMs },
   );
-  return row === undefined ? null : valuesOf(row, names);
+  if (row === undefined) return null;
+  const next = valuesOf(row, columns.key.map(labelOf));
+  if (!isDeepStrictEqual(next, after)) return next;
+  throw new KlusterError(
+    'internal',
+    `${quoteTable(table)} cannot be read in ranges: MySQL finds a primary key greater than itself`,
+  );
 }
 
 const valuesOf = (row: SqlRow, names: readonly string[]): readonly SqlParameter[] =>

@@ -12,7 +12,7 @@ export async function freezeReads(session: SqlSession): Promise<void> {
 
 const everything: Condition = { text: 'TRUE', parameters: [] };
 
-/** A checksum that is equal for tables with the same rows in any order. */
+/** A checksum that is equal for tables with the same rows in any order. It begins with their number. */
 export async function digestOf(
   session: SqlSession,
   table: TableName,

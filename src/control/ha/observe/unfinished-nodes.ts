@@ -1,5 +1,5 @@
 import type { MetadataDatabase } from '../../catalog/database/database.ts';
-import { jobsUnderLock } from '../../catalog/jobs.ts';
+import { jobsBeforeRepair } from '../../catalog/jobs.ts';
 import type { ShardKind, ShardRecord } from '../../catalog/shard-records.ts';
 import { isDeadlineError, withDeadline } from '../../../base/core/abort.ts';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
@@ -22,7 +22,7 @@ export async function unfinishedNodes(
   try {
     return await withDeadline(deadlineMs, signal, async (bounded) => {
       // Before the nodes: a job that ends in between has either finished its nodes or never will.
-      const jobs = await database.read((sql) => jobsUnderLock(sql, lock), bounded);
+      const jobs = await database.read((sql) => jobsBeforeRepair(sql, lock), bounded);
       if (jobs.length > 0) return [];
       const record = await kind.find(shard.id, bounded);
       return (record?.nodes ?? []).filter(({ status }) => status === 'creating');

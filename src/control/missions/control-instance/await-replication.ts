@@ -5,7 +5,8 @@ import { observeNode, type NodeCheck } from '../../ha/observe/observe-node.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { progressAt } from '../../../base/core/progress.ts';
-import { trackApplier } from '../../../base/engines/mysql/replication/applier-progress.ts';
+import { trackCatchUp } from '../../../base/engines/mysql/replication/applier-progress.ts';
+import { executedGtids } from '../../../base/engines/mysql/replication/gtid.ts';
 
 const waitMs = 60_000;
 const recoveryPollMs = 200;
@@ -38,7 +39,7 @@ export async function untilServing(
   recoveryMs = 0,
 ): Promise<void> {
   const begun = performance.now();
-  const track = trackApplier(signal);
+  const track = trackCatchUp(signal);
   const check = async (): Promise<true | string> => {
     for (;;) {
       const { cluster, access, nodes, shard } = await services.catalog.shardRecords.get(shardId, signal);
@@ -48,8 +49,10 @@ export async function untilServing(
       const recoversUntil = Math.max(begun, progressAt(signal)) + recoveryMs;
       if (seen.answer?.groupState !== 'RECOVERING' || performance.now() >= recoversUntil)
         return missing(seen, cluster.haMode) ?? true;
+      const primary = nodes.find(({ memberState }) => memberState === 'source') ?? node;
+      const written = () => access.mysql(primary, signal, executedGtids);
       // The next check reports a node that does not answer.
-      await access.mysql(node, signal, track).catch(() => undefined);
+      await access.mysql(node, signal, (session) => track(session, written)).catch(() => undefined);
       await sleep(recoveryPollMs, signal);
     }
   };

@@ -12,6 +12,7 @@ import {
   type ControlledNode,
 } from './parameters.ts';
 import { controlInstancePlan } from './plan.ts';
+import { nodesLock } from '../../jobs/job-shard.ts';
 
 /** Starts, stops or restarts one storage node, compute node or proxy. */
 export const controlInstance = defineMission<Services>()({
@@ -23,11 +24,12 @@ export const controlInstance = defineMission<Services>()({
   prepared: controlInstancePrepared,
   example: { hostaddr: '192.168.0.2', port: '57001', control: 'restart', machine_type: 'storage' },
   doneText: 'control instance successfully',
-  priority: 'repair',
+  priority: (paras) => (paras['control'] === 'stop' ? 'removal' : 'repair'),
 
   async admit(services, paras) {
-    const { node } = await chosenNode(services, paras);
-    return { admitted: true, locks: [`cluster:${String(node.clusterId)}`] };
+    const { kind, node } = await chosenNode(services, paras);
+    const nodes = nodesLock(node.clusterId, kind === 'storage' ? node.shardId : 0);
+    return { admitted: true, locks: [`cluster:${String(node.clusterId)}`, nodes] };
   },
 
   async prepare({ services, signal }, paras) {

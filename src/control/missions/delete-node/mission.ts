@@ -20,7 +20,7 @@ export const deleteNode = defineMission<Services>()({
   prepared: deleteNodePrepared,
   example: deleteNodeExample,
   doneText: 'delete node successfully',
-  priority: 'repair',
+  priority: 'removal',
   admit: (services, paras) =>
     paras.cluster_id === metadataClusterId
       ? admitMetadataNode(services, paras)

@@ -33,7 +33,7 @@ import type { Services } from '../../jobs/services.ts';
 import { groupPortOffset } from './node-specs.ts';
 import { answerOf } from './held-by-others.ts';
 import { readShard, type ShardNow } from './shard-now.ts';
-import { trackApplier } from '../../../base/engines/mysql/replication/applier-progress.ts';
+import { trackApplier, trackCatchUp } from '../../../base/engines/mysql/replication/applier-progress.ts';
 import { stalledMs } from '../../../base/core/progress.ts';
 
 /** In ms, between checks of a source that sends nothing. */
@@ -170,10 +170,10 @@ export async function joinShardGroup(now: ShardNow, target: HostPort, signal: Ab
     await joinGroup(session);
   };
   await now.access.mysql(target, signal, join, { statementTimeoutMs: joinWaitMs });
-  const track = trackApplier(signal);
+  const track = trackCatchUp(signal);
   await until(signal, joinWaitMs, `${colonAddress(target)} to be a member of ${shard.name}`, async () => {
     const state = await now.access.mysql(target, signal, async (session) => {
-      await track(session);
+      await track(session, () => access.mysql(primary, signal, executedGtids));
       return ownGroupState(session);
     });
     if (state === 'ERROR' || state === 'OFFLINE') {

@@ -1,5 +1,5 @@
 import type { Logger } from 'pino';
-import type { ScheduledCluster } from '../../../control/catalog/backups/backups.ts';
+import { whyNotRestorable, type ScheduledCluster } from '../../../control/catalog/backups/backups.ts';
 import { latestTurn } from '../core/daily-window.ts';
 import { errorText } from '../../../base/core/errors/kluster-error.ts';
 import type { ClusterId, JobId } from '../../../base/core/ids.ts';
@@ -18,15 +18,16 @@ export interface ScheduleOptions {
 /** In ms; pause after a failed or cancelled backup. */
 const againMs = 3_600_000;
 
+const isRestorable = (cluster: ScheduledCluster, hasGap: boolean): boolean =>
+  !hasGap && whyNotRestorable(cluster) === '';
+
 /**
  * Whether a cluster needs a backup now. It needs one per time window; if a window was missed, as soon as
  * possible. It needs one at once if the last backup cannot be restored, or if logs after it are missing.
  */
 export function isDue(cluster: ScheduledCluster, hasGap: boolean, now: Date): boolean {
-  const { period, backedUpAt, attemptedAt, lacksShard, trial } = cluster;
-  const isDamaged = trial !== null && trial.error !== '';
-  const isOfUse = !hasGap && !lacksShard && !isDamaged;
-  if (isOfUse && backedUpAt >= latestTurn(period, cluster.id, now)) return false;
+  const { period, backedUpAt, attemptedAt } = cluster;
+  if (isRestorable(cluster, hasGap) && backedUpAt >= latestTurn(period, cluster.id, now)) return false;
   // An attempt before the last backup is the one that made this backup.
   if (attemptedAt === null || attemptedAt <= backedUpAt) return true;
   return now.getTime() - attemptedAt.getTime() >= againMs;
@@ -41,13 +42,19 @@ export async function submitDueBackups(
 ): Promise<void> {
   const due = (await clusters(signal)).filter((one) => isDue(one, hasGap(one.id), new Date()));
   if (due.length === 0) return;
-  const oldestFirst = due.toSorted((one, other) => one.backedUpAt.getTime() - other.backedUpAt.getTime());
-  const machines = new BackupRoom(await load(signal));
-  for (const cluster of oldestFirst) {
-    // Also if it has to wait: otherwise small clusters would always pass one that needs many machines.
-    const hasRoom = machines.hasRoom(cluster.id);
+  const rank = (one: ScheduledCluster): number => Number(isRestorable(one, hasGap(one.id)));
+  const inOrder = due.toSorted(
+    (one, other) => rank(one) - rank(other) || one.backedUpAt.getTime() - other.backedUpAt.getTime(),
+  );
+  const present = await load(signal);
+  const machines = new BackupRoom(present);
+  for (const cluster of inOrder) {
+    if (present.running.some((backup) => backup.cluster === cluster.id)) continue;
+    if (!machines.hasRoom(cluster.id)) {
+      machines.reserve(cluster.id);
+      continue;
+    }
     machines.claims.add(cluster.id);
-    if (!hasRoom) continue;
     const paras = { cluster_id: String(cluster.id), storage: cluster.storage };
     // An error of one cluster must not stop the backups of others.
     await submit(ownJob('manual_backup_cluster', paras)).catch((error: unknown) => {

@@ -14,7 +14,9 @@ export async function readStatementWork(
       WHERE VARIABLE_NAME IN ('Innodb_buffer_pool_read_requests', 'Innodb_data_read', 'Innodb_data_written')
         AND EXISTS (SELECT 1 FROM information_schema.PROCESSLIST
                      WHERE COALESCE(ID = ?, USER = 'system user') AND COMMAND IN ('Query', 'Execute')
-                       AND LOWER(STATE) NOT REGEXP 'waiting|user lock')`,
+                       AND LOWER(STATE) NOT REGEXP 'waiting|user lock'
+                       AND ID NOT IN (SELECT trx_mysql_thread_id FROM information_schema.INNODB_TRX
+                                       WHERE trx_state = 'LOCK WAIT'))`,
     [thread === 'appliers' ? null : thread],
     { timeoutMs: defaultStatementTimeoutMs },
   );

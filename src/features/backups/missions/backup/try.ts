@@ -176,10 +176,17 @@ function trySteps(decided: Prepared): readonly PlanNode<Services>[] {
 const sharedTrialUs = 6 * 3_600_000_000;
 
 /** An operation that has succeeded is not run again. So scheduled tests of the same image of the metadata share one. */
-function operationKey({ jobId, isOwnJob }: Context, { until }: Prepared, image: BackupImage): string {
-  return isOwnJob && image.shardId === 0
+const isShared = ({ isOwnJob }: Context, image: BackupImage): boolean => isOwnJob && image.shardId === 0;
+
+function sharedNote({ until }: Prepared, { takenAt }: BackupImage): string {
+  const least = Math.max(until - (until % sharedTrialUs), Date.parse(takenAt) * 1000);
+  return `clusters share the test of the metadata: its logs after ${restoreTimeText(least)} may be left to the next test`;
+}
+
+function operationKey(context: Context, { until }: Prepared, image: BackupImage): string {
+  return isShared(context, image)
     ? `verify-${image.image}-${String(Math.floor(until / sharedTrialUs))}`
-    : `verify-${String(jobId)}-${stepKey(image)}`;
+    : `verify-${String(context.jobId)}-${stepKey(image)}`;
 }
 
 /** Succeeds whether the backup is good or damaged; fails only if the test restore could not be done. */
@@ -199,6 +206,7 @@ function tryStep(decided: Prepared, image: BackupImage): Step<Services> {
       const place = await sealedPlace(context, host, { storage, folder: image.folder, keyOf });
       const key = operationKey(context, decided, image);
       const request = { ...node, place, image: image.image, until };
+      if (isShared(context, image) && context.attempt === 1) await context.note(sharedNote(decided, image));
       try {
         const result = await runOperation(host, { key, kind: 'try-image', request }, signal);
         return { ...Parse(TriedImage, result), error: '' };
@@ -209,6 +217,8 @@ function tryStep(decided: Prepared, image: BackupImage): Step<Services> {
       }
     },
     async undo(context) {
+      // Other jobs may wait for it.
+      if (isShared(context, image)) return;
       const { metadata, catalog, agents } = context.services;
       const key = operationKey(context, decided, image);
       if (image.shardId === 0) return metadata.operations.removeOperation(key);

@@ -62,30 +62,30 @@ export class TableComparison {
   async compareNext(moment: Moment): Promise<void> {
     const table = this.#tables[this.#table];
     if (table === undefined) return;
-    this.#after = await atTable(table, () => this.#compare(moment, table));
+    this.#after = await atTable(table, () => this.#compare(moment, table, table.bytes <= this.#rangeBytes));
     this.#ranges += 1;
     if (this.#after === null) this.#table += 1;
   }
 
   /** @returns the end of the range */
-  async #compare(moment: Moment, table: ComparedTable): Promise<Key | null> {
+  async #compare(moment: Moment, table: ComparedTable, isWhole: boolean): Promise<Key | null> {
     const { old } = moment;
-    const after = this.#after;
+    const after = isWhole ? null : this.#after;
     const columns = await readColumns(old, table);
-    const upTo =
-      table.bytes <= this.#rangeBytes
-        ? null
-        : await nextKey(old, table, { columns, after, count: await this.#rowsOfRange(old, table) });
+    const count = isWhole ? null : await this.#rowsOfRange(old, table);
+    const upTo = count === null ? null : await nextKey(old, table, { columns, after, count });
     const digests = (range: KeyRange) =>
       Promise.all([
         digestOf(old, table, within(columns, range)),
         digestOf(moment.fresh, table.copy, within(columns, range)),
       ]);
     const [there, here] = await digests({ after, upTo });
+    // If keys are not compared as they are sorted, ranges could leave rows out.
+    if (upTo !== null && Number.parseInt(there, 10) !== count) return this.#compare(moment, table, true);
     if (there === here) return upTo;
     const ranges = keyRanges(old, { from: table, columns, end: null });
     const [range] = await firstDifferences({
-      source: { next: (key: Key | null, count) => ranges.next(key ?? after, count) },
+      source: { next: (key: Key | null, rows) => ranges.next(key ?? after, rows) },
       differing: async (rows) => (new Set(await digests(rows)).size === 1 ? [] : [rows]),
     });
     const part = after === null && upTo === null ? '' : 'a part of ';

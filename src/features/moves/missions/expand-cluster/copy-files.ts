@@ -5,12 +5,14 @@ import { executedGtids } from '../../../../base/engines/mysql/replication/gtid.t
 import { filesOfTables, holdStill } from '../../../../base/engines/mysql/table-copies.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { chooseSource } from '../../../../control/missions/nodes/clone-source.ts';
-import { fileOf, keyAt, onceAt, requireGtids } from './define-copies.ts';
-import { shardsOf, type Move } from './move.ts';
+import { prepareReceivers, fileOf, keyAt, onceAt, requireGtids } from './define-copies.ts';
+import { sharingBeforeImage, shardsOf, type Move } from './move.ts';
 import type { Copied } from './prepared.ts';
 import { whileWatching } from '../../../../base/core/abort.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { bytesOf } from './way.ts';
+import { untilAlone } from '../../../../control/missions/shared-locks.ts';
+import { sleep } from '../../../../base/core/timing.ts';
 
 const shortestPassMs = 24 * 3_600_000;
 /** The permission to read the files lasts for a copy at this speed, which is half of the lowest limit. */
@@ -28,10 +30,35 @@ const Slowness = Type.Object({ lagMs: Type.Number() });
  * Locks the tables on a replica while the nodes of the new shard copy their files. If somebody writes to the
  * tables meanwhile, the applier of the replica waits, but the replica still receives and acknowledges.
  */
-export async function copyFiles(
-  context: Context,
-  move: Move,
-): Promise<Copied & { readonly receivers: Receivers }> {
+export async function copyFiles(context: Context, move: Move): Promise<CopiedFiles> {
+  await awaitStoppedNodes(context, move);
+  await prepareReceivers(context, move);
+  const share = (): void => void context.share(sharingBeforeImage(move.prepared));
+  try {
+    // The locks would hold up a running clone of the replica. Later clones avoid it.
+    await untilAlone(context);
+    return await lockAndCopy(context, move, share);
+  } finally {
+    share();
+  }
+}
+
+type CopiedFiles = Copied & { readonly receivers: Receivers };
+
+const isStopped = ({ status }: StorageNode): boolean => status === 'manual_stop';
+
+/** A node without the files could not execute their import, and would need a rebuild. */
+async function awaitStoppedNodes(context: Context, move: Move): Promise<void> {
+  for (let noted: number | undefined; ; await sleep(lookMs, context.signal)) {
+    const node = (await shardsOf(context, move)).target.nodes.find(isStopped);
+    if (node === undefined) return;
+    if (node.id !== noted)
+      await context.note(`${colonAddress(node)} is stopped, and needs the files: start it, or delete it`);
+    noted = node.id;
+  }
+}
+
+async function lockAndCopy(context: Context, move: Move, onLocked: () => void): Promise<CopiedFiles> {
   const { services, signal } = context;
   const { prepared } = move;
   const { source, target } = await shardsOf(context, move);
@@ -46,6 +73,7 @@ export async function copyFiles(
     await requireGtids(session, from, written, followSeconds);
     const files = await filesOfTables(session, move.tables);
     const release = await holdStill(session, move.tables);
+    onLocked();
     const gtids = await executedGtids(session);
     const request = {
       from: { hostaddr: from.hostaddr, agentPort: from.agentPort, instanceId: from.instanceId },
@@ -115,11 +143,11 @@ async function dataOf({ services, signal }: Context, node: StorageNode): Promise
 /** @throws KlusterError metadata (temporary) if a node of the new shard may lack the files */
 export async function requireReceivers(context: Context, move: Move, receivers: Receivers): Promise<void> {
   const { target } = await shardsOf(context, move);
-  for (const node of target.nodes.filter(isInUse))
-    if (!receivers.has(await dataOf(context, node)))
+  for (const node of target.nodes)
+    if (isStopped(node) || (isInUse(node) && !receivers.has(await dataOf(context, node))))
       throw new NewReceiver(
         'metadata',
-        `${colonAddress(node)} was added, rebuilt or restarted while the files were copied`,
+        `${colonAddress(node)} was added, rebuilt, stopped or restarted while the files were copied`,
       );
 }
 

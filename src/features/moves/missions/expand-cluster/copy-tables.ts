@@ -9,14 +9,12 @@ import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { moveRetry } from './follower.ts';
 import { copyFiles, endCopyOfFiles, requireReceivers } from './copy-files.ts';
 import { copyRows, endCopyOfRows } from './copy-rows.ts';
-import { dropCopies, makeCopies, awaitReplicas } from './define-copies.ts';
-import { moveOf, shardsOf, type Move, placeholderOf, sharingBeforeImage } from './move.ts';
+import { dropCopies, makeCopies } from './define-copies.ts';
+import { moveOf, shardsOf, type Move, sharingBeforeImage } from './move.ts';
 import { isPhysical, type Copied } from './prepared.ts';
 import { endPause, unlessPaused } from './unless-paused.ts';
 import { stalledMs } from '../../../../base/core/progress.ts';
-import { besideOthers, repairsAndBackups, shareOnly } from '../../../../control/missions/shared-locks.ts';
-import { noSharing } from '../../../../control/jobs/lock-queue.ts';
-import { quoteTable } from '../../../../base/engines/mysql/session/quote.ts';
+import { besideOthers, repairsAndBackups, untilAlone } from '../../../../control/missions/shared-locks.ts';
 
 /** An agent may have been restarted meanwhile. */
 const attemptsWithFiles = 3;
@@ -60,24 +58,14 @@ const pausable = <T>(
 const rows = (context: Context, move: Move): Promise<Copied> =>
   besideOthers(context, repairsAndBackups, () => pausable(context, move, copyRows));
 
-async function files(context: Context, move: Move): Promise<Copied> {
-  await makePlaceholder(context, move);
+function files(context: Context, move: Move): Promise<Copied> {
   return besideOthers(context, sharingBeforeImage(move.prepared), async () => {
     const { receivers, ...copied } = await pausable(context, move, copyFiles);
     // Nothing may copy the new shard, or change its nodes, from the following check until the end of the import.
-    await shareOnly(context, { repairs: true, backups: false });
-    await shareOnly(context, noSharing);
+    await untilAlone(context);
     await requireReceivers(context, move, receivers);
     return copied;
   });
-}
-
-async function makePlaceholder(context: Context, move: Move): Promise<void> {
-  const { target } = await shardsOf(context, move);
-  await target.access.mysql(target.primary, context.signal, (session) =>
-    session.query(`CREATE TABLE IF NOT EXISTS ${quoteTable(placeholderOf(move))} (nothing int PRIMARY KEY)`),
-  );
-  await awaitReplicas(context, target);
 }
 
 async function endCopy(context: Context, move: Move): Promise<void> {
@@ -97,7 +85,7 @@ async function filesOrRows(context: Context, move: Move): Promise<Copied> {
     await database.write((sql) => copyRowsInstead(sql, move.job), context.signal);
     await context.note(reason);
   }
-  await shareOnly(context, noSharing);
+  await untilAlone(context);
   await makeRoomForRows(context, move);
   return { ...(await rows(context, move)), reason };
 }

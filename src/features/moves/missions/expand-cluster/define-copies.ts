@@ -29,7 +29,8 @@ import { stalledMs } from '../../../../base/core/progress.ts';
 import { trackApplier } from '../../../../base/engines/mysql/replication/applier-progress.ts';
 import { GtidSet } from '../../../../base/core/gtid-set.ts';
 import { until } from '../../../../base/core/timing.ts';
-import { besideOthers } from '../../../../control/missions/shared-locks.ts';
+import { untilAlone, besideOthers } from '../../../../control/missions/shared-locks.ts';
+import { quoteTable } from '../../../../base/engines/mysql/session/quote.ts';
 
 /** In ms without progress. */
 const followMs = 3_600_000;
@@ -49,7 +50,7 @@ export function defineCopies(prepared: ExpandPrepared): Step<Services> {
       if (isPhysical(prepared)) {
         await besideOthers(context, sharingBeforeImage(prepared), () => rebuildForFiles(context, move));
         // No image may be taken while the files of the copies are discarded.
-        await besideOthers(context, { repairs: true, backups: false }, () => Promise.resolve());
+        await untilAlone(context);
       }
       await makeCopies(context, move, isPhysical(prepared) ? 'physical' : 'logical');
       const { database } = context.services.catalog;
@@ -109,7 +110,16 @@ export async function makeCopies(context: Context, move: Move, way: Way['kind'])
       if (way === 'physical') for (const { to } of copies) await expectFiles(there, to);
     }),
   );
-  if (way === 'physical') await awaitReplicas(context, target);
+  if (way === 'physical') await prepareReceivers(context, move);
+}
+
+/** Afterwards every running node of the new shard has the empty copies and the placeholder. Can be repeated. */
+export async function prepareReceivers(context: Context, move: Move): Promise<void> {
+  const { target } = await shardsOf(context, move);
+  await target.access.mysql(target.primary, context.signal, (session) =>
+    session.query(`CREATE TABLE IF NOT EXISTS ${quoteTable(placeholderOf(move))} (nothing int PRIMARY KEY)`),
+  );
+  await awaitReplicas(context, target);
 }
 
 /** Records the move for consoles, and ends earlier ways back of its tables. */

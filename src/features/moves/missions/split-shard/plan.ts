@@ -28,6 +28,7 @@ import { cloneSteps, spreadStep } from './clone-steps.ts';
 import { detachStep, divideStep, dropOthers } from './divide.ts';
 import { isInCharge, late, undoneUnlessInCharge } from './late-steps.ts';
 import { newShardOf, splitPaths, type SplitPrepared } from './prepared.ts';
+import { withoutBackups } from '../../../../control/missions/shared-locks.ts';
 
 /**
  * 1. Clone the old shard to a new node, which follows it.
@@ -74,12 +75,13 @@ export function splitPlan(prepared: SplitPrepared): Group<Services> {
     ...makeShard.map((node) => undoneUnlessInCharge(prepared, node)),
     ...late(prepared, (move) => [
       claimStep(move),
-      followChanges(move),
+      // A backup lacks the new shard until `join`. So none may run unless the step `image` follows, which adds the shard.
+      move.backup === null ? withoutBackups(followChanges(move)) : followChanges(move),
       ...storeImage(move),
-      compareRows(move),
+      withoutBackups(compareRows(move)),
     ]),
     ...(prepared.hasStandby === true ? [awaitStandbyCopies(prepared.clusterId, mirrors.shards)] : []),
-    ...late(prepared, (move) => [switchOver(move, join)]),
+    ...late(prepared, (move) => [withoutBackups(switchOver(move, join))]),
     pointOfNoReturn,
     join,
     updateComputeNodes(prepared.comps),

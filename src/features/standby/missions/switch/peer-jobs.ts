@@ -79,7 +79,9 @@ export const jobHandler = definePeerHandler(jobCall, async (scope, { askingJob, 
   const id = found?.id ?? (await services.jobs.submit({ ...submission, userName: 'peer', idempotencyKey }));
   if (isCancelled) await cancelIfPossible(scope, id);
   try {
-    const job = await withDeadline(waitMs, signal, (bounded) => services.jobs.waitForChild(id, bounded));
+    const job = await withDeadline(waitMs, signal, (bounded) =>
+      services.jobs.waitForChild(id, null, bounded),
+    );
     const error = job.error && { kind: job.error.kind, message: job.error.message };
     return { id, error, notes: [...job.notes], outputs: JSON.stringify(outputsOf(job)) };
   } catch (error) {

@@ -219,7 +219,7 @@ export const manualswRcr = defineMission<Services>()({
   jobType: 'manualsw_rcr',
   aliases: [],
   touches: 'pair',
-  priority: 'urgent',
+  priority: 'switch',
   summary: 'Exchange the roles of a primary cluster and its standby, without losing a write',
   paras: switchParas,
   prepared: Prepared,
