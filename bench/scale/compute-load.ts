@@ -1,9 +1,16 @@
+import type { SqlSession } from '../../src/base/engines/sql.ts';
 import type { HostPort } from '../../src/base/core/model.ts';
 import { sharedAbort } from '../../src/base/core/shared-abort.ts';
 import { pause } from '../../src/base/core/timing.ts';
-import { withMysql } from '../../src/base/engines/mysql/session/connection.ts';
+import {
+  closeMysql,
+  MysqlSession,
+  openMysql,
+  type MysqlLink,
+} from '../../src/base/engines/mysql/session/connection.ts';
 import { metadataDatabaseName } from '../../src/control/catalog/database/database.ts';
 import { type CompPlace, type Layout, passwordOf } from './layout.ts';
+import { chunks } from '../../src/base/core/worker-pool.ts';
 
 /** In seconds, between two renewals of the lease and of the progress. */
 const renewalSeconds = 4;
@@ -32,6 +39,9 @@ function statementsOf({ cluster, id }: CompPlace, second: number): readonly stri
   ];
 }
 
+/** A thousand running threads would take the two cores from the manager, which has its own machine in a fleet of this size. */
+const senders = 8;
+
 /** Runs `work` while each compute node has a session with the metadata server, under the account of its cluster. */
 export async function withComputeLoad<T>(
   layout: Layout,
@@ -39,8 +49,9 @@ export async function withComputeLoad<T>(
   work: () => Promise<T>,
 ): Promise<T> {
   const over = sharedAbort();
-  const run = async (comp: CompPlace): Promise<void> => {
-    await pause(comp.id * 13, over.signal);
+  const never = sharedAbort().signal;
+  const links: MysqlLink[] = [];
+  const open = async (comp: CompPlace): Promise<SqlSession> => {
     const address = {
       ...metadata,
       user: `kluster_compute_${String(comp.cluster)}`,
@@ -49,18 +60,30 @@ export async function withComputeLoad<T>(
       connectTimeoutMs: 60_000,
       statementTimeoutMs: 60_000,
     };
-    await withMysql(address, new AbortController().signal, async (session) => {
-      await session.execute('SET @summary = ?', [summaryOf(comp)]);
-      await session.query('PREPARE summary FROM @summary');
-      for (let second = 0; !over.signal.aborted; second += 1) {
-        const next = pause(1000);
-        for (const statement of statementsOf(comp, second)) await session.query(statement);
-        await next;
-      }
-    });
+    const link = await openMysql(address, never);
+    links.push(link);
+    const session = new MysqlSession(address, never, link);
+    await session.execute('SET @summary = ?', [summaryOf(comp)]);
+    await session.query('PREPARE summary FROM @summary');
+    return session;
   };
-  const load = Promise.allSettled(layout.comps().map(run));
-  const result = await work().finally(() => over.abort());
+  const send = async (comps: readonly CompPlace[]): Promise<void> => {
+    const sessions = new Map<CompPlace, SqlSession>();
+    for (const comp of comps) sessions.set(comp, await open(comp));
+    for (let second = 0; !over.signal.aborted; second += 1) {
+      const next = pause(1000);
+      for (const [comp, session] of sessions)
+        for (const statement of statementsOf(comp, second)) await session.query(statement);
+      await next;
+    }
+  };
+  const all = layout.comps();
+  const load = Promise.allSettled([...chunks(all, Math.ceil(all.length / senders))].map(send));
+  const result = await work().finally(async () => {
+    over.abort();
+    await load;
+    for (const link of links) closeMysql(link);
+  });
   for (const ended of await load) if (ended.status === 'rejected') throw ended.reason;
   return result;
 }
