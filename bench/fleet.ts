@@ -1,13 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster } from './failover/bench-cluster.ts';
-import {
-  removeAgentLimit,
-  withLimitedAgents,
-  inCrowd,
-  limitServers,
-  outage,
-} from './fleet/crowded-failover.ts';
+import { gather, inCrowd, outage, removeGroup, withLimit } from './fleet/crowded-failover.ts';
 import { computeConnections, percentOfCore, statementsPerSecond } from './fleet/metadata-load.ts';
 import type { BenchOptions } from './options.ts';
 import { roundsOf, shown, type Result } from './page/result.ts';
@@ -24,11 +18,9 @@ const ofVictim = [computer, '127.0.24.152', '127.0.24.153'];
 const ofOthers = ['127.0.24.154', '127.0.24.155'];
 const addresses = { manager: '127.0.24.150', machines: [...ofVictim, ...ofOthers] };
 const layout = { comps: '2', dbcfg: '1', storage_iplists: ofOthers, computer_iplists: ofOthers };
-const usual = { clusters: 10, sessions: 200, flooders: 100, seconds: 30, rounds: 5 };
+const usual = { clusters: 10, sessions: 200, flooders: 100, seconds: 30, rounds: 3 };
 const quick = { clusters: 2, sessions: 10, flooders: 4, seconds: 3, rounds: 1 };
-const coresOfOthers = 0.05;
-const coresOfFlood = 0.1;
-const coresOfAgents = 0.3;
+const coresOfOthers = 0.6;
 
 type Size = typeof usual;
 
@@ -57,6 +49,7 @@ export function benchFleet(options: BenchOptions): Promise<Result> {
         ...addresses,
         failover: { fastPerHour: 1_000_000 },
       });
+      gather((await installation.processes()).slice(-ofOthers.length));
       const first = await createPlainCluster(installation, {
         ...layout,
         shards: '2',
@@ -66,7 +59,8 @@ export function benchFleet(options: BenchOptions): Promise<Result> {
       const clusters = [first];
       while (clusters.length < size.clusters)
         clusters.push(await createPlainCluster(installation, { ...layout, shards: '1' }));
-      await sleep(size.seconds * 1000);
+      // Until the manager has made its first checks of the new clusters.
+      await sleep(2 * size.seconds * 1000);
       const idle = {
         [titles.cpu]: await percentOfCore(installation, size.seconds),
         'all clusters idle: metadata statements a second of the manager': (
@@ -99,12 +93,11 @@ export function benchFleet(options: BenchOptions): Promise<Result> {
         method:
           `${String(size.clusters)} clusters with two compute nodes each, ${String(size.sessions)} idle sessions, windows of ${String(size.seconds)} s. ` +
           `Failovers of a further cluster: median of ${roundsOf(size.rounds)}. Meanwhile the others back up without a pause, ` +
-          `${String(size.flooders)} sessions of one take advisory locks, and their agents share ${String(coresOfAgents)} cores. ` +
-          `Each of their servers has ${String(coresOfOthers)} cores, in the flooding cluster ${String(coresOfFlood)}.`,
+          `${String(size.flooders)} sessions of one take advisory locks, and their agents and servers share ${String(coresOfOthers)} cores.`,
         faults: lost === 0 ? [] : [`${String(lost)} acknowledged rows are lost`],
       };
     },
-    removeAgentLimit,
+    removeGroup,
   );
 }
 
@@ -141,29 +134,20 @@ async function failovers(
   size: Size,
 ): Promise<Figures> {
   const rounds: { readonly alone: number; readonly value: number; readonly floodPerSecond: number }[] = [];
-  try {
-    await withSessions(installation, { cluster: first, count: size.flooders }, async (flooders) => {
-      await limitServers(installation, clusters, coresOfOthers);
-      await limitServers(installation, [first], coresOfFlood);
-      const agents = (await installation.processes()).slice(-ofOthers.length);
-      for (let round = 0; round < size.rounds; round += 1) {
-        await victim.untilWhole();
-        const alone = await outage(victim, 2 * round);
-        await victim.untilWhole();
-        rounds.push({
-          alone,
-          ...(await inCrowd({ installation, clusters, flooders }, () =>
-            withLimitedAgents(agents, coresOfAgents, () => outage(victim, 2 * round + 1)),
-          )),
-        });
-        console.error(rounds.at(-1));
-      }
-    });
-  } finally {
-    await limitServers(installation, clusters, 0);
-    // Only this removes their cgroups.
-    for (const id of clusters) await installation.run('delete_cluster', { cluster_id: id });
-  }
+  await withSessions(installation, { cluster: first, count: size.flooders }, async (flooders) => {
+    for (let round = 0; round < size.rounds; round += 1) {
+      await victim.untilWhole();
+      const alone = await outage(victim, 2 * round);
+      await victim.untilWhole();
+      rounds.push({
+        alone,
+        ...(await inCrowd({ installation, clusters, flooders }, () =>
+          withLimit(coresOfOthers, () => outage(victim, 2 * round + 1)),
+        )),
+      });
+      console.error(rounds.at(-1));
+    }
+  });
   const of = (name: keyof (typeof rounds)[number]): number => median(rounds.map((round) => round[name]));
   return {
     'failover alone, ms without writes': of('alone'),

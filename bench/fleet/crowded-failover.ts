@@ -4,6 +4,7 @@ import type { BenchCluster } from '../failover/bench-cluster.ts';
 import { ComputeTarget } from '../failover/targets.ts';
 import { Writer } from '../failover/writer.ts';
 import type { BenchInstallation } from '../support/installation.ts';
+import type { CgroupDriver } from '../../src/agent/cgroup/driver.ts';
 import { detectCgroup } from '../../src/agent/cgroup/detect.ts';
 import { whenNotBusy } from '../../src/agent/cgroup/files.ts';
 
@@ -65,44 +66,28 @@ export async function inCrowd(
   return { value, floodPerSecond: (2 * counts.reduce((sum, count) => sum + count, 0)) / seconds };
 }
 
-/** Gives each server of these clusters a limit, as if they ran on other machines. */
-export async function limitServers(
-  installation: BenchInstallation,
-  clusters: readonly string[],
-  cores: number,
-): Promise<void> {
-  for (const id of clusters) {
-    const { shards, comps } = await installation.client.cluster(id);
-    const servers = { mysql: shards.flatMap(({ nodes }) => nodes), pg: comps };
-    for (const [type, nodes] of Object.entries(servers))
-      for (const { hostaddr: ip, port } of nodes)
-        await installation.run('update_instance_cgroup', {
-          ip,
-          port: String(port),
-          type,
-          cpu_cores: String(cores),
-        });
-  }
-}
+const group = `bench-others-${String(process.pid)}`;
 
-const agentGroup = `bench-agents-${String(process.pid)}`;
-
-/** One limit for these agents together, and for the programs that they start for backups. */
-export async function withLimitedAgents<T>(
-  agents: readonly number[],
-  cores: number,
-  work: () => Promise<T>,
-): Promise<T> {
+function driver(): CgroupDriver {
   const cgroup = detectCgroup();
   if (cgroup === null) throw new Error('this benchmark needs a writable cpu controller of cgroups');
-  for (const pid of agents) cgroup.join(agentGroup, pid);
-  cgroup.setLimit(agentGroup, { cores, mode: 'quota' });
+  return cgroup;
+}
+
+/** Puts agents into one cgroup, with the servers and programs that they start afterwards. */
+export function gather(agents: readonly number[]): void {
+  for (const pid of agents) driver().join(group, pid);
+}
+
+/** That cgroup leaves the other cores to the manager and the failover, as if it ran on other machines. */
+export async function withLimit<T>(cores: number, work: () => Promise<T>): Promise<T> {
+  driver().setLimit(group, { cores, mode: 'quota' });
   try {
     return await work();
   } finally {
-    cgroup.setLimit(agentGroup, null);
+    driver().setLimit(group, null);
   }
 }
 
 /** After the agents have ended. */
-export const removeAgentLimit = (): Promise<void> => whenNotBusy(() => detectCgroup()?.remove(agentGroup));
+export const removeGroup = (): Promise<void> => whenNotBusy(() => detectCgroup()?.remove(group));

@@ -103,6 +103,7 @@ it('the positions of dropped sequences are deleted, and no others', async () => 
   await run('postgres', `BEGIN; ${used('undone')}; ROLLBACK`);
   await run('postgres', 'DROP SEQUENCE dropped');
   await run('postgres', 'DROP DATABASE gone');
+  await run('postgres', `ALTER DATABASE kept SET role = ${account.user}`);
   await probe.onCompute(second, async (session) => {
     await session.query(`BEGIN; ${used('open')}`);
     expect(await left()).toHaveLength(6);

@@ -16,7 +16,7 @@ import {
   type OnServer,
   textOf,
 } from '../sql.ts';
-import { superuserSettings } from './session-settings.ts';
+import { ownRole, superuserSettings } from './session-settings.ts';
 import { boundedStatement } from '../long-statement.ts';
 
 export interface PostgresLink {
@@ -151,7 +151,7 @@ async function connectOnce(address: SqlAddress, signal: AbortSignal, tls: boolea
     async () => {
       try {
         await client.connect();
-        await client.query(superuserSettings);
+        await client.query(`${ownRole}; ${superuserSettings}`);
       } catch (error) {
         cut();
         throw sqlError(server, 'connect', error);

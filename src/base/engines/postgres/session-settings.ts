@@ -37,6 +37,10 @@ export function settingsStatement(more: Readonly<Record<string, string>>): strin
    WHERE pg_catalog.current_setting(name, true) IS NOT NULL`;
 }
 
+/** The owner of a database can give all its sessions a role, whose functions could then return to the superuser. */
+export const ownRole = `SELECT pg_catalog.set_config('role', 'none', false)
+   WHERE pg_catalog.has_table_privilege(session_user, 'pg_catalog.pg_authid', 'TRUNCATE')`;
+
 /** The first statement of every session that may be one of a superuser. Sessions of applications keep their defaults. */
 export const superuserSettings = `${settingsStatement({
   // Applications may create functions and operators, and PostgreSQL prefers them to its own when their types fit better:

@@ -49,33 +49,40 @@ export class DroppedSequences {
     const state = `${String(entry)} ${String(missing.size)}`;
     const all = await catalog.readComputeNodes({ clusterId }, signal);
     if (state === this.#cleanAt || all.length === 0 || cluster.nodes.length < all.length) return null;
+    let hasWitness = false;
     for (const node of cluster.nodes) {
       await cluster.awaitEntry(node, entry);
-      for (const key of await sequenceKeys(cluster.addressOf(node), signal)) missing.delete(key);
+      const { keys, isChangedByHand } = await sequencesOf(cluster.addressOf(node), signal);
+      for (const key of keys) missing.delete(key);
+      // The log may have what an administrator has dropped on a node alone.
+      hasWitness ||= !isChangedByHand;
     }
     // A job may be making a compute node anew.
     const jobs = await catalog.database.peek(begunJobs, signal);
-    if (jobs.some(({ clusters }) => clusters.includes(clusterId))) return null;
+    if (!hasWitness || jobs.some(({ clusters }) => clusters.includes(clusterId))) return null;
     if (missing.size === 0) this.#cleanAt = state;
     return missing;
   }
 }
 
-async function sequenceKeys(address: SqlAddress, signal: AbortSignal): Promise<readonly string[]> {
-  const names = (database: string, query: string): Promise<readonly string[]> =>
-    withPostgres({ ...address, database }, signal, async (session) =>
-      (await session.rows(query)).map((row) => textOf(row, 'name')),
-    );
-  const keys: (readonly string[])[] = [];
-  for (const database of await names(
-    'postgres',
-    "SELECT datname::text AS name FROM pg_database WHERE datname <> 'template0'",
-  ))
-    keys.push(
-      await names(
-        database,
-        'SELECT id AS name FROM kluster.sequences JOIN pg_catalog.pg_sequence ON seqrelid = relid',
-      ),
-    );
-  return keys.flat();
+async function sequencesOf(
+  address: SqlAddress,
+  signal: AbortSignal,
+): Promise<{ readonly keys: readonly string[]; readonly isChangedByHand: boolean }> {
+  const databases = await withPostgres(address, signal, (session) =>
+    session.rows("SELECT datname::text FROM pg_database WHERE datname <> 'template0'"),
+  );
+  const found: { keys: string[]; isChangedByHand: boolean } = { keys: [], isChangedByHand: false };
+  for (const database of databases.map((row) => textOf(row, 'datname')))
+    await withPostgres({ ...address, database }, signal, async (session) => {
+      for (const row of await session.rows(
+        'SELECT id FROM kluster.sequences JOIN pg_sequence ON seqrelid = relid',
+      ))
+        found.keys.push(textOf(row, 'id'));
+      const changes = await session.rows(
+        "SELECT FROM kluster.ddl_progress WHERE scope = 'local' AND op_id > 1",
+      );
+      found.isChangedByHand ||= changes.length > 0;
+    });
+  return found;
 }
