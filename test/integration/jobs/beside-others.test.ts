@@ -62,7 +62,7 @@ it('a job that takes a node away does not pass an older job of the same user', a
   await jobs.submit('long', cluster);
   const ids = [await jobs.submit('older', cluster), await jobs.submit('delete_node', cluster)];
   gate.open();
-  await Promise.all(ids.map(jobs.ended));
+  await Promise.all(ids.map((id) => jobs.ended(id)));
   expect(jobs.log).toEqual(['run long', 'run older', 'run delete_node']);
 });
 
@@ -105,7 +105,7 @@ it('a backup beside a move does not change the order of the jobs after the move'
   moving.open();
   await jobs.ended(first);
   storing.open();
-  await Promise.all(ids.map(jobs.ended));
+  await Promise.all(ids.map((id) => jobs.ended(id)));
   expect(jobs.log.slice(2)).toEqual(['run second_move', 'run delete_shard']);
 });
 
