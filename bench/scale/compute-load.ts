@@ -79,11 +79,14 @@ export async function withComputeLoad<T>(
   };
   const all = layout.comps();
   const load = Promise.allSettled([...chunks(all, Math.ceil(all.length / senders))].map(send));
-  const result = await work().finally(async () => {
+  let result: T;
+  try {
+    result = await work();
+  } finally {
     over.abort();
     await load;
     for (const link of links) closeMysql(link);
-  });
+  }
   for (const ended of await load) if (ended.status === 'rejected') throw ended.reason;
   return result;
 }
