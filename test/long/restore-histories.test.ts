@@ -9,7 +9,7 @@ import { expectHealthy } from '../support/healthy.ts';
 import { TestInstallation } from '../support/installation.ts';
 import { ownDirectory, scratchDirectory } from '../support/scratch.ts';
 import { timeAfterCommits } from '../support/time-after-commits.ts';
-import { richDefinition, richIn, richRows } from '../support/rich-table.ts';
+import { richDefinition, richIn, richRows } from '../support/sql/rich-table.ts';
 
 vi.setConfig({ testTimeout: 900_000 });
 
