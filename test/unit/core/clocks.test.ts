@@ -31,6 +31,7 @@ const byTheTimeOfDay = new Set([
   'control/ha/act/set-acknowledgements.ts',
   'control/queries/archive-states.ts',
   'control/catalog/history/audit.ts',
+  'control/catalog/jobs.ts',
   'control/manager/retention.ts',
   'control/ha/act/purge-logs.ts',
   'control/http/rest/agents.ts',
