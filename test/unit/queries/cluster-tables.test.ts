@@ -56,3 +56,17 @@ it('the tables of a cluster come by size, with their shard and what must move wi
     'it is a mirrored table',
   ]);
 });
+
+it('the links of the shown tables are found without a search through all tables for each', () => {
+  let reads = 0;
+  const known = Array.from({ length: 500 }, (_, index) => ({
+    ...table(index, `t${String(index)}`),
+    get relation() {
+      reads += 1;
+      return index;
+    },
+  }));
+  const uses = known.map(({ name }) => use(name, 1));
+  expect(combineTables(known, [{ shard: shard(1), uses, error: null }], 100).tables).toHaveLength(100);
+  expect(reads).toBeLessThan(5 * known.length);
+});

@@ -1,4 +1,4 @@
-import { numberOf, textOf, type SqlSession, overAllTables } from '../sql.ts';
+import { numberOf, textOf, type SqlRow, type SqlSession, overAllTables } from '../sql.ts';
 import { ownSchemas, type TableName } from './user-tables.ts';
 
 export interface TableUse extends TableName {
@@ -12,27 +12,35 @@ export interface TableUse extends TableName {
   readonly changedAt: number;
 }
 
+const keyOf = (row: SqlRow): string => `${textOf(row, 'db')}/${textOf(row, 'name')}`;
+
 /** Size and use of each table of a server. */
 export async function readTableUse(session: SqlSession): Promise<readonly TableUse[]> {
   // By default the server caches these values for a day.
   await session.query('SET SESSION information_schema_stats_expiry = 0');
   const rows = await session.rows(
     `SELECT found.TABLE_SCHEMA AS db, found.TABLE_NAME AS name, COALESCE(UNIX_TIMESTAMP(found.UPDATE_TIME), 0) AS changed_at,
-            COALESCE(found.TABLE_ROWS, 0) AS table_rows, COALESCE(used.COUNT_STAR, 0) AS accesses, file.FILE_SIZE AS bytes
+            COALESCE(found.TABLE_ROWS, 0) AS table_rows, file.FILE_SIZE AS bytes
        FROM information_schema.TABLES AS found
        JOIN information_schema.INNODB_TABLESPACES AS file ON file.NAME = CONCAT(found.TABLE_SCHEMA, '/', found.TABLE_NAME)
-       LEFT JOIN performance_schema.table_io_waits_summary_by_table AS used
-         ON used.OBJECT_TYPE = 'TABLE' AND used.OBJECT_SCHEMA = found.TABLE_SCHEMA AND used.OBJECT_NAME = found.TABLE_NAME
       WHERE found.TABLE_TYPE = 'BASE TABLE' AND found.TABLE_SCHEMA NOT IN (${ownSchemas.map(() => '?').join(', ')})`,
     ownSchemas,
     overAllTables,
   );
+  // Not a join: performance_schema would scan all its rows for each table.
+  const counts = await session.rows(
+    `SELECT OBJECT_SCHEMA AS db, OBJECT_NAME AS name, COUNT_STAR AS accesses
+       FROM performance_schema.table_io_waits_summary_by_table WHERE OBJECT_TYPE = 'TABLE'`,
+    [],
+    overAllTables,
+  );
+  const accesses = new Map(counts.map((row) => [keyOf(row), numberOf(row, 'accesses')]));
   return rows.map((row) => ({
     database: textOf(row, 'db'),
     table: textOf(row, 'name'),
     bytes: numberOf(row, 'bytes'),
     rows: numberOf(row, 'table_rows'),
-    accesses: numberOf(row, 'accesses'),
+    accesses: accesses.get(keyOf(row)) ?? 0,
     changedAt: numberOf(row, 'changed_at'),
   }));
 }

@@ -48,5 +48,7 @@ export const superuserSettings = `${settingsStatement({
   search_path: 'pg_catalog, pg_temp',
   // Since extension 1.5. Jobs copy and compare rows, so they must see the newest.
   'kluster.read_from': 'primary',
+  // With thousands of tables the queries of the catalog would be compiled, which takes longer than they run.
+  jit: 'off',
 })}
      AND pg_catalog.current_setting('is_superuser') OPERATOR(pg_catalog.=) 'on'`;

@@ -14,7 +14,7 @@ import { readTableDefinition } from '../../../base/engines/postgres/table-defini
 import type { Services } from '../../jobs/services.ts';
 import { answeringCompute } from '../answering-compute.ts';
 import { mapParallel } from '../doctor/map-parallel.ts';
-import { groupOf, immovable } from './tables-to-move.ts';
+import { groupsAmong, type GroupOf, immovable } from './tables-to-move.ts';
 
 /** The tables that a shard has, or why it could not be read. */
 export interface ReadShard {
@@ -40,8 +40,8 @@ function tablesOf({ shard, uses }: ReadShard, known: readonly ShardedTable[]): r
   });
 }
 
-function tableJson({ table, use, shard }: PlacedTable, known: readonly ShardedTable[]): TableJson {
-  const together = groupOf(table, known).filter((other) => other !== table && other.shard === table.shard);
+function tableJson({ table, use, shard }: PlacedTable, groupOf: GroupOf): TableJson {
+  const together = groupOf(table).filter((other) => other !== table && other.shard === table.shard);
   return {
     database: table.homeDatabase,
     schema: table.schema,
@@ -63,6 +63,7 @@ export function combineTables(
   limit: number,
 ): ClusterTablesJson {
   const found = shards.map((read) => ({ read, tables: tablesOf(read, known) }));
+  const groupOf = groupsAmong(known);
   const sum = (tables: readonly PlacedTable[], key: 'bytes' | 'accesses'): number =>
     tables.reduce((total, { use }) => total + use[key], 0);
   const all = found.flatMap(({ tables }) => tables).toSorted((one, other) => other.use.bytes - one.use.bytes);
@@ -75,7 +76,7 @@ export function combineTables(
       accesses: sum(tables, 'accesses'),
       error,
     })),
-    tables: all.slice(0, limit).map((table) => tableJson(table, known)),
+    tables: all.slice(0, limit).map((table) => tableJson(table, groupOf)),
     complete: all.length <= limit,
   };
 }

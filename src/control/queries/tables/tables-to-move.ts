@@ -1,3 +1,4 @@
+import { groupBy } from '../../../base/core/group-by.ts';
 import { nameParts } from '../../../base/core/parameters/sql-name.ts';
 import type { TableUse } from '../../../base/engines/mysql/table-use.ts';
 import type { ShardedTable } from '../../../base/engines/postgres/sharded-tables.ts';
@@ -24,13 +25,19 @@ export function immovable({ shard, managed }: ShardedTable): string | null {
   return managed ? null : 'it was created in MySQL and is only attached as a foreign table';
 }
 
-/** The table, and all tables that are linked to it by foreign keys, directly or indirectly. */
-export function groupOf(table: ShardedTable, tables: readonly ShardedTable[]): readonly ShardedTable[] {
-  const group = new Set([table]);
-  for (const { homeDatabase, linked } of group)
-    for (const other of tables)
-      if (other.homeDatabase === homeDatabase && linked.includes(other.relation)) group.add(other);
-  return [...group];
+export type GroupOf = (table: ShardedTable) => readonly ShardedTable[];
+
+/** Finds a table, and all of these tables that are linked to it by foreign keys, directly or indirectly. */
+export function groupsAmong(tables: readonly ShardedTable[]): GroupOf {
+  const byRelation = groupBy(tables, ({ relation }) => relation);
+  return (table) => {
+    const group = new Set([table]);
+    for (const { homeDatabase, linked } of group)
+      for (const relation of linked.toSorted((one, other) => one - other))
+        for (const other of byRelation.get(relation) ?? [])
+          if (other.homeDatabase === homeDatabase) group.add(other);
+    return [...group];
+  };
 }
 
 type TablePlace = Pick<ShardedTable, 'homeDatabase' | 'database' | 'name'>;
@@ -114,7 +121,7 @@ export function candidatesOf(
       if (first === undefined) return [];
       return [{ tables: unit, text: unit.map(tableText).join(','), use: others.reduce(together, first) }];
     }
-    const linked = groupOf(held, unit);
+    const linked = groupsAmong(unit)(held);
     for (const table of unit) {
       const tie = linked.includes(table) ? 'foreign keys link it to' : 'a group of partitions links it to';
       reasons.set(table, ownReason(table) ?? `${tie} ${tableText(held)}`);

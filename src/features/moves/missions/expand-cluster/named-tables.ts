@@ -6,7 +6,7 @@ import type { ShardedTable } from '../../../../base/engines/postgres/sharded-tab
 import type { MovingTable } from '../../../../control/catalog/moves/move-plan.ts';
 import { tableCode } from '../../../../control/queries/tables/table-list.ts';
 import {
-  groupOf,
+  groupsAmong,
   immovable,
   tablesCalled,
   tableText,
@@ -70,7 +70,7 @@ export function namedTables(
     if (reason !== null) violations.push(tableViolation(table, `cannot be moved: ${reason}`));
     if (found.indexOf(table) !== index) violations.push(tableViolation(table, 'is named twice'));
   }
-  const whole = [...new Set(found.flatMap((table) => groupOf(table, known)))];
+  const whole = [...new Set(found.flatMap(groupsAmong(known)))];
   if (!withLinked)
     for (const missing of whole.filter((table) => !found.includes(table)))
       violations.push(
