@@ -9,11 +9,8 @@
 #include "access/xact.h"
 #include "miscadmin.h"
 #include "pgstat.h"
-#include "postmaster/bgworker.h"
-#include "postmaster/interrupt.h"
 #include "storage/latch.h"
 #include "tcop/tcopprot.h"
-#include "utils/guc.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
@@ -355,12 +352,7 @@ kluster_member_worker_main(Datum argument)
 {
 	MemoryContext context = AllocSetContextCreate(TopMemoryContext, "kluster member", ALLOCSET_DEFAULT_SIZES);
 
-	pqsignal(SIGTERM, die);
-	pqsignal(SIGHUP, SignalHandlerForConfigReload);
-	BackgroundWorkerUnblockSignals();
-	kluster_connect_worker(KLUSTER_HOME_DATABASE);
-	/* The next round repeats what has failed. */
-	SetConfigOption("kluster.failover_timeout", "0", PGC_SUSET, PGC_S_OVERRIDE);
+	kluster_prepare_rounds(die);
 	attempt_context = AllocSetContextCreate(TopMemoryContext, "kluster catching up", ALLOCSET_SMALL_SIZES);
 	for (;;)
 	{

@@ -14,7 +14,7 @@
 #include "base/wakeup.h"
 
 /* All in ms. */
-#define WATCH_LASTS 2500
+#define WAKER_PATIENCE 1500
 #define SHORTEST_FALLBACK 4
 #define LONGEST_FALLBACK 1000
 
@@ -27,7 +27,7 @@
 typedef struct Shared
 {
 	pg_atomic_uint64 raised_at[KLUSTER_TOPIC_COUNT];
-	pg_atomic_uint64 watched_at;
+	pg_atomic_uint64 watched_until;
 } Shared;
 
 static Shared *shared = NULL;
@@ -43,7 +43,7 @@ begin(void)
 		return;
 	for (int i = 0; i < KLUSTER_TOPIC_COUNT; i++)
 		pg_atomic_init_u64(&shared->raised_at[i], 0);
-	pg_atomic_init_u64(&shared->watched_at, 0);
+	pg_atomic_init_u64(&shared->watched_until, 0);
 }
 
 void
@@ -84,14 +84,14 @@ kluster_wake_peers(void)
 void
 kluster_note_watched(int64 time)
 {
-	pg_atomic_write_u64(&shared->watched_at, (uint64) time);
+	pg_atomic_write_u64(&shared->watched_until, (uint64) time);
 }
 
 static bool
 must_poll(int topics)
 {
 	return (topics & ~OWN_REQUESTS) != 0 &&
-		   kluster_age((int64) pg_atomic_read_u64(&shared->watched_at)) > WATCH_LASTS;
+		   kluster_age((int64) pg_atomic_read_u64(&shared->watched_until)) > WAKER_PATIENCE;
 }
 
 bool

@@ -63,7 +63,7 @@ extern KlusterPeerWait kluster_begin_peer_wait(void);
 /* Sleeps for at most `pause`. Returns whether it is time for the next read. */
 extern bool kluster_await_peers(KlusterPeerWait *wait, long pause, uint32 wait_event);
 
-/* For the waker: it has seen all changes before this time; 0: it does not work. */
+/* For the waker: it works, and reads the next summary at this time; 0: it does not work. */
 extern void kluster_note_watched(int64 time);
 
 /* For a process that waits for more than its latch: sets the latch when one of these topics is raised. */

@@ -114,6 +114,17 @@ kluster_connect_worker(const char *database)
 }
 
 void
+kluster_prepare_rounds(pqsigfunc on_termination)
+{
+	pqsignal(SIGTERM, on_termination);
+	pqsignal(SIGHUP, SignalHandlerForConfigReload);
+	BackgroundWorkerUnblockSignals();
+	kluster_connect_worker(KLUSTER_HOME_DATABASE);
+	/* The next round repeats what has failed. */
+	SetConfigOption("kluster.failover_timeout", "0", PGC_SUSET, PGC_S_OVERRIDE);
+}
+
+void
 kluster_begin_round(MemoryContext context)
 {
 	MemoryContextSwitchTo(context);

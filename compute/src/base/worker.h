@@ -37,6 +37,9 @@ extern void kluster_register_worker(const char *function, const char *what);
  */
 extern void kluster_connect_worker(const char *database);
 
+/* The start of a process that works in rounds in KLUSTER_HOME_DATABASE. Its statements wait for no failover. */
+extern void kluster_prepare_rounds(pqsigfunc on_termination);
+
 /* For a process that works in rounds: handles signals, and makes `context` empty and current. */
 extern void kluster_begin_round(MemoryContext context);
 

@@ -265,12 +265,7 @@ kluster_reporter_main(Datum argument)
 	MemoryContext context =
 		AllocSetContextCreate(TopMemoryContext, "kluster reporter", ALLOCSET_DEFAULT_SIZES);
 
-	pqsignal(SIGTERM, handle_termination);
-	pqsignal(SIGHUP, SignalHandlerForConfigReload);
-	BackgroundWorkerUnblockSignals();
-	kluster_connect_worker(KLUSTER_HOME_DATABASE);
-	/* The next round repeats what has failed. */
-	SetConfigOption("kluster.failover_timeout", "0", PGC_SUSET, PGC_S_OVERRIDE);
+	kluster_prepare_rounds(handle_termination);
 	report_context = AllocSetContextCreate(TopMemoryContext, "kluster report", ALLOCSET_DEFAULT_SIZES);
 	shared->latch = &MyProc->procLatch;
 	for (sleep_until_report(); !ShutdownRequestPending; sleep_until_report())

@@ -7,11 +7,8 @@
 
 #include "miscadmin.h"
 #include "pgstat.h"
-#include "postmaster/bgworker.h"
-#include "postmaster/interrupt.h"
 #include "storage/latch.h"
 #include "tcop/tcopprot.h"
-#include "utils/guc.h"
 #include "utils/memutils.h"
 
 #include "base/caught.h"
@@ -33,6 +30,8 @@
 
 /* All in ms. */
 #define SUMMARY_PAUSE 1000
+#define QUIET_PAUSE 4000 /* the same after ... */
+#define QUIET_TIME 10000 /* ... this time without news */
 #define RETRY_PAUSE 500
 #define PATIENCE 5000
 
@@ -49,6 +48,7 @@ static struct
 	bool is_asleep; /* the server has begun the last sleep */
 	int64 read_at;
 	long pause; /* from then until the next summary */
+	int64 news_at;
 	int64 announced_at;
 	int64 may_announce_at;
 } state;
@@ -87,6 +87,8 @@ announce(void)
 	if (pause_until_announcement() > 0)
 		return;
 	state.announced_at = kluster_clock();
+	/* The processes of this node may wait for the topics of their own change. */
+	state.pause = Min(state.pause, SUMMARY_PAUSE);
 	state.may_announce_at =
 		Max(state.may_announce_at, state.announced_at - BURST * ANNOUNCEMENT_GAP) + ANNOUNCEMENT_GAP;
 	foreach(cell, kluster_summary_peers())
@@ -137,6 +139,18 @@ begin_sleep(void)
 	state.is_asleep = false;
 }
 
+static long
+pause_after(const KlusterSummary *summary)
+{
+	long polling = Min(kluster_ddl_poll_interval, SUMMARY_PAUSE);
+
+	if (!state.is_asleep)
+		return Min(1 + kluster_age(state.slept_at), polling);
+	if (summary->has_mute_peer)
+		return polling;
+	return kluster_age(Max(state.news_at, state.announced_at)) < QUIET_TIME ? SUMMARY_PAUSE : QUIET_PAUSE;
+}
+
 static void
 read_summary(void)
 {
@@ -152,16 +166,16 @@ read_summary(void)
 	}
 	state.read_at = kluster_clock();
 	summary = kluster_read_summary();
-	kluster_note_watched(state.read_at);
 	if (summary.has_mute_peer)
 		summary.topics |= KLUSTER_ON_PEERS;
 	/* A new member has missed the announcements so far, and the locks of a deleted one are free. */
 	if ((summary.topics & KLUSTER_ON_MEMBERS) != 0)
 		summary.topics |= KLUSTER_ON_ANNOUNCEMENT | KLUSTER_ON_PEERS;
+	if (is_first || summary.topics != 0)
+		state.news_at = state.read_at;
+	state.pause = pause_after(&summary);
+	kluster_note_watched(state.read_at + state.pause * KLUSTER_MILLISECOND);
 	kluster_wake(is_first ? KLUSTER_ALL_TOPICS : summary.topics);
-	state.pause = summary.has_mute_peer ? Min(kluster_ddl_poll_interval, SUMMARY_PAUSE) : SUMMARY_PAUSE;
-	if (!state.is_asleep)
-		state.pause = Min(1 + kluster_age(state.slept_at), Min(kluster_ddl_poll_interval, SUMMARY_PAUSE));
 }
 
 /* Returns false if there is nothing to watch yet. */
@@ -216,12 +230,8 @@ kluster_waker_main(Datum argument)
 {
 	MemoryContext context = AllocSetContextCreate(TopMemoryContext, "kluster waker", ALLOCSET_DEFAULT_SIZES);
 
-	pqsignal(SIGTERM, die);
-	pqsignal(SIGHUP, SignalHandlerForConfigReload);
-	BackgroundWorkerUnblockSignals();
-	kluster_connect_worker(KLUSTER_HOME_DATABASE);
+	kluster_prepare_rounds(die);
 	kluster_publish_stored_topology();
-	SetConfigOption("kluster.failover_timeout", "0", PGC_SUSET, PGC_S_OVERRIDE);
 	sleeper = kluster_cached_connection(KLUSTER_METADATA, SLEEP_CONNECTION);
 	sleeper->patience = PATIENCE;
 	for (;;)
