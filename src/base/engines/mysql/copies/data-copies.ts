@@ -120,17 +120,18 @@ export class MysqlCopies implements DataCopies {
     );
     const takenAt = new Date().toISOString();
     await makePlaces(layout, user);
-    const test = () => compared.test(layout.data, () => this.#test({ key, takenAt }, signal));
+    const test = () => compared.test(layout.data, () => this.#test({ key, takenAt }, canWait, signal));
     return { directory: layout.data, unchanged: compared.unchanged, test };
   }
 
   async #test(
     taken: { readonly key: string; readonly takenAt: string },
+    isPatient: boolean,
     signal: AbortSignal,
   ): Promise<DataCopy> {
     const layout = layoutBelow(this.#directory);
     const server = {
-      ...(await this.#privateServer(layout, { lifetime: 'temporary', endsInOrder: true, isPatient: false })),
+      ...(await this.#privateServer(layout, { lifetime: 'temporary', endsInOrder: true, isPatient })),
       statements: [],
       login: this.#management,
     };
