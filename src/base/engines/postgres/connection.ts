@@ -1,4 +1,5 @@
 import { Socket } from 'node:net';
+import { createSecureContext, type ConnectionOptions, type SecureContext } from 'node:tls';
 import { Client, type QueryResult } from 'pg';
 import { bounded } from '../bounded.ts';
 import { deadlineError, EngineSqlError, sqlError } from '../sql-error.ts';
@@ -120,6 +121,18 @@ async function readStatementWork(session: SqlSession, client: Client): Promise<s
   return row === undefined ? null : textOf(row, 'work');
 }
 
+const anyServer = { rejectUnauthorized: false };
+const contexts = new WeakMap<ConnectionOptions, SecureContext>();
+/** By default PostgreSQL before 18 accepts only P-256 (`ssl_ecdh_curve`). Another first offer wastes a key and a round trip. */
+const ecdhCurve = 'P-256:X25519:P-384:P-521';
+
+/** Otherwise each connection would make a context, and parse the certificates of the authority. */
+function withContext(options: ConnectionOptions): ConnectionOptions {
+  const secureContext = contexts.get(options) ?? createSecureContext({ ...options, ecdhCurve });
+  contexts.set(options, secureContext);
+  return { ...options, secureContext };
+}
+
 async function connectOnce(address: SqlAddress, signal: AbortSignal, tls: boolean): Promise<PostgresLink> {
   const { hostaddr, port, connectTimeoutMs = defaultConnectTimeoutMs } = address;
   const server = serverName(address);
@@ -136,7 +149,7 @@ async function connectOnce(address: SqlAddress, signal: AbortSignal, tls: boolea
     database: address.database ?? 'postgres',
     application_name: 'kluster',
     ...(address.options !== undefined && { options: address.options }),
-    ssl: tls && (address.tlsOf?.(hostaddr) ?? { rejectUnauthorized: false }),
+    ssl: tls && withContext(address.tlsOf?.(hostaddr) ?? anyServer),
     types: { getTypeParser: parserOf },
   });
   // Called when the connection breaks between statements. The next statement fails with the same error.

@@ -82,7 +82,9 @@ export class AgentWatch {
       },
     });
     this.#lateness ??= setInterval(() => {
-      this.#suspectLate();
+      // After a stall of this process, timers run before it reads the heartbeats. Checks of all machines would stall it again.
+      const now = performance.now();
+      setImmediate(() => this.#suspectLate(now));
     }, latenessCheckMs);
   }
 
@@ -213,10 +215,10 @@ export class AgentWatch {
   }
 
   /** A lost machine does not close its connections, so only missing heartbeats show the loss. */
-  #suspectLate(): void {
+  #suspectLate(now: number): void {
     for (const agent of this.#agents.values()) {
       if (!agent.online || agent.late || agent.lastContactAt === null) continue;
-      if (performance.now() - agent.lastContactAt < lateMs) continue;
+      if (now - agent.lastContactAt < lateMs) continue;
       agent.late = true;
       for (const instance of agent.instances.values()) this.#options.onSuspicion(instance);
     }

@@ -48,8 +48,8 @@ const usualLeastMb = (totalMb: number): number => Math.min(10_240, totalMb / 20)
 const usualAwayMs = 24 * 3_600_000;
 /** In ms; for shards with enough disk space, unless their logs expire sooner. */
 const calmIntervalMs = 1_800_000;
-/** So many of these shards are looked at in one round, so that a full disk does not wait. */
-const calmPerRound = 100;
+/** So many of these shards are looked at in one round. All are due when a term begins, and each costs two logins for each node. */
+const calmPerRound = (shards: number): number => Math.max(10, Math.ceil(shards / 50));
 /** In ms; a reader that holds a log for less is not worth an alarm. */
 const patienceMs = 900_000;
 const alarmMs = 5000;
@@ -127,7 +127,7 @@ export class BinaryLogRoom {
       ...[...shards]
         .filter(([id]) => dueAt(id) <= performance.now())
         .toSorted(([one], [other]) => dueAt(one) - dueAt(other))
-        .slice(0, calmPerRound),
+        .slice(0, calmPerRound(shards.size)),
     ]);
     if (chosen.size === 0) return;
     const round: Round = { signal, disksOf, readersOf: await this.#readers(signal), lastResorts: [] };

@@ -27,10 +27,12 @@ const quietIntervalMs = 600_000;
 /** After a failure; the delay doubles each time. */
 const retryDelays = { firstDelayMs: 500, maximumDelayMs: 10_000 };
 const pushDeadlineMs = 60_000;
-/** In ms; time between two checks of an active compute node. */
-const proofIntervalMs = 10_000;
-/** In ms, between any two of these checks in a large fleet. Agents still report a silent compute node at once. */
-const proofDistanceMs = 100;
+/**
+ * In ms; time between two checks of each of so many active compute nodes. Each check costs a login, and agents report a silent
+ * node at once anyway.
+ */
+const proofIntervalMs = (comps: number): number =>
+  Math.max(10_000, Math.min(30_000, comps * 1500), comps * 100);
 /** In ms; the same for a compute node that was inactive when the catalog was last read. */
 const doubtIntervalMs = 2000;
 const proofDeadlineMs = 60_000;
@@ -170,7 +172,7 @@ export class ComputeWatch {
   async #check(id: ComputeNodeId, signal: AbortSignal): Promise<NextCheck> {
     const { catalog, logger } = this.#options;
     const watched = this.#comps.get(id);
-    if (watched === undefined) return spread(proofIntervalMs);
+    if (watched === undefined) return spread(proofIntervalMs(this.#comps.size));
     const { comp } = watched;
     try {
       await withDeadline(proofDeadlineMs, signal, (bounded) =>
@@ -183,11 +185,7 @@ export class ComputeWatch {
     if (watched.faults >= faultsUntilInactive)
       logger.info({ comp: comp.name, cluster: comp.clusterId }, 'compute node is active again');
     watched.faults = 0;
-    return spread(
-      comp.status === 'active'
-        ? Math.max(proofIntervalMs, this.#comps.size * proofDistanceMs)
-        : doubtIntervalMs,
-    );
+    return spread(comp.status === 'active' ? proofIntervalMs(this.#comps.size) : doubtIntervalMs);
   }
 
   async #notProved(watched: Watched, error: unknown, signal: AbortSignal): Promise<NextCheck> {

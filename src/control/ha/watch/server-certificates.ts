@@ -162,7 +162,7 @@ export class ServerCertificates implements CertificateKeeper {
     failure.count += 1;
     failure.why = why;
     this.#failures.set(hostaddr, failure);
-    return { inMs: doubledDelayMs(retryDelays, failure.count) };
+    return spread(doubledDelayMs(retryDelays, failure.count));
   }
 
   /** Renews the certificate if it is due. @returns its end */

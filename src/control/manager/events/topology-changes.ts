@@ -29,17 +29,28 @@ function* compared<Item>(
 /** Events for the differences between two states of the installation, without the health of shards. */
 export function topologyChanges(before: Topology, now: Topology): readonly EventBodyJson[] {
   const machines = [...compared(before.machines, now.machines, ({ hostaddr }) => hostaddr)];
-  const clusters = [...compared(before.clusters, now.clusters, ({ cluster_id: id }) => id)];
-  return [...machines.flatMap(machineChange), ...clusters.flatMap(clusterChange)];
+  return [...machines.flatMap(machineChange), ...differingClusters(before, now).flatMap(clusterChange)];
 }
 
 /** Clusters whose map looks different, including differences without an event. */
 export function changedClusters(before: Topology, now: Topology): readonly number[] {
-  const clusters = [...compared(before.clusters, now.clusters, ({ cluster_id: id }) => id)];
-  return clusters
-    .filter((pair) => JSON.stringify(pair.before) !== JSON.stringify(pair.now))
-    .flatMap((pair) => (pair.now ?? pair.before)?.cluster_id ?? []);
+  return differingClusters(before, now).flatMap((pair) => (pair.now ?? pair.before)?.cluster_id ?? []);
 }
+
+/** Each state is compared several times. */
+const texts = new WeakMap<KnownClusterJson, string>();
+
+function textOf(cluster: KnownClusterJson | undefined): string {
+  if (cluster === undefined) return '';
+  const text = texts.get(cluster) ?? JSON.stringify(cluster);
+  texts.set(cluster, text);
+  return text;
+}
+
+const differingClusters = (before: Topology, now: Topology): readonly Compared<KnownClusterJson>[] =>
+  [...compared(before.clusters, now.clusters, ({ cluster_id: id }) => id)].filter(
+    (pair) => textOf(pair.before) !== textOf(pair.now),
+  );
 
 function machineChange({ before, now }: Compared<KnownMachineJson>): readonly EventBodyJson[] {
   if (before?.status === now?.status) return [];
