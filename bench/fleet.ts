@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster } from './failover/bench-cluster.ts';
-import { gather, inCrowd, outage, removeGroup, withLimit } from './fleet/crowded-failover.ts';
+import { coresOf, gather, inCrowd, outage, removeGroups } from './fleet/crowded-failover.ts';
 import { computeConnections, percentOfCore, statementsPerSecond } from './fleet/metadata-load.ts';
 import type { BenchOptions } from './options.ts';
 import { roundsOf, shown, type Result } from './page/result.ts';
@@ -16,12 +16,11 @@ import { withWorkspace } from './support/workspace.ts';
 const computer = '127.0.24.151';
 const ofVictim = [computer, '127.0.24.152', '127.0.24.153'];
 const ofOthers = ['127.0.24.154', '127.0.24.155'];
-const addresses = { manager: '127.0.24.150', machines: [...ofVictim, ...ofOthers] };
+const ofFlood = '127.0.24.156';
+const addresses = { manager: '127.0.24.150', machines: [...ofVictim, ...ofOthers, ofFlood] };
 const layout = { comps: '2', dbcfg: '1', storage_iplists: ofOthers, computer_iplists: ofOthers };
-/** A round takes minutes, because its backups have to end. */
-const usual = { clusters: 10, sessions: 200, flooders: 100, seconds: 30, rounds: 2 };
+const usual = { clusters: 10, sessions: 200, flooders: 100, seconds: 30, rounds: 5 };
 const quick = { clusters: 2, sessions: 10, flooders: 4, seconds: 3, rounds: 1 };
-const coresOfOthers = 0.6;
 
 type Size = typeof usual;
 
@@ -50,9 +49,12 @@ export function benchFleet(options: BenchOptions): Promise<Result> {
         ...addresses,
         failover: { fastPerHour: 1_000_000 },
       });
-      gather((await installation.processes()).slice(-ofOthers.length));
+      const agents = (await installation.processes()).slice(1 + ofVictim.length);
+      gather('backups', agents.slice(0, -1));
+      gather('flood', agents.slice(-1));
       const first = await createPlainCluster(installation, {
         ...layout,
+        computer_iplists: [ofFlood],
         shards: '2',
         max_connections: '200',
       });
@@ -69,11 +71,6 @@ export function benchFleet(options: BenchOptions): Promise<Result> {
         ).others,
       };
       console.error({ ...ofOne, ...idle });
-      await installation.run('create_backup_storage', {
-        name: 'bench',
-        stype: 'LOCAL',
-        path: join(directory, 'vault'),
-      });
       const victim = await BenchCluster.create(installation, {
         haMode: 'rbr',
         storage: ofVictim,
@@ -82,7 +79,12 @@ export function benchFleet(options: BenchOptions): Promise<Result> {
       const figures = {
         ...ofOne,
         ...idle,
-        ...(await failovers(installation, victim, { first, clusters }, size)),
+        ...(await failovers(
+          installation,
+          victim,
+          { first, clusters, vault: join(directory, 'vault') },
+          size,
+        )),
       };
       const lost = await victim.lostSince();
       report('fleet', figures, targets);
@@ -93,12 +95,12 @@ export function benchFleet(options: BenchOptions): Promise<Result> {
         ],
         method:
           `${String(size.clusters)} clusters with two compute nodes each, ${String(size.sessions)} idle sessions, windows of ${String(size.seconds)} s. ` +
-          `Failovers of a further cluster: median of ${roundsOf(size.rounds)}. Meanwhile the others back up without a pause, ` +
-          `${String(size.flooders)} sessions of one take advisory locks, and their agents and servers share ${String(coresOfOthers)} cores.`,
+          `Failovers of a further cluster: median of ${roundsOf(size.rounds)}. Meanwhile the others back up on ${String(coresOf.backups)} cores, ` +
+          `and ${String(size.flooders)} sessions of one take advisory locks on ${String(coresOf.flood)} cores. The metadata server and its copies have no limit.`,
         faults: lost === 0 ? [] : [`${String(lost)} acknowledged rows are lost`],
       };
     },
-    removeGroup,
+    removeGroups,
   );
 }
 
@@ -127,32 +129,36 @@ async function oneCluster(installation: BenchInstallation, cluster: string, size
   };
 }
 
-/** The rounds alternate, so that other load on the machine affects both kinds equally. */
 async function failovers(
   installation: BenchInstallation,
   victim: BenchCluster,
-  { first, clusters }: { readonly first: string; readonly clusters: readonly string[] },
+  {
+    first,
+    clusters,
+    vault,
+  }: { readonly first: string; readonly clusters: readonly string[]; readonly vault: string },
   size: Size,
 ): Promise<Figures> {
-  const rounds: { readonly alone: number; readonly value: number; readonly floodPerSecond: number }[] = [];
-  await withSessions(installation, { cluster: first, count: size.flooders }, async (flooders) => {
+  const outages: number[] = [];
+  const medianOutage = async (): Promise<number> => {
     for (let round = 0; round < size.rounds; round += 1) {
       await victim.untilWhole();
-      const alone = await outage(victim, 2 * round);
-      await victim.untilWhole();
-      rounds.push({
-        alone,
-        ...(await inCrowd({ installation, clusters, flooders }, () =>
-          withLimit(coresOfOthers, () => outage(victim, 2 * round + 1)),
-        )),
-      });
-      console.error(rounds.at(-1));
+      outages.push(await outage(victim, outages.length));
+      console.error(`failover ${String(outages.length)}: ${shown(outages.at(-1))} ms without writes`);
     }
-  });
-  const of = (name: keyof (typeof rounds)[number]): number => median(rounds.map((round) => round[name]));
+    return median(outages.slice(-size.rounds));
+  };
+  // Before there is a storage, so that no scheduled backup runs.
+  const alone = await medianOutage();
+  await installation.run('create_backup_storage', { name: 'bench', stype: 'LOCAL', path: vault });
+  const { value, floodPerSecond } = await withSessions(
+    installation,
+    { cluster: first, count: size.flooders },
+    (flooders) => inCrowd({ installation, clusters, flooders }, medianOutage),
+  );
   return {
-    'failover alone, ms without writes': of('alone'),
-    [titles.failover]: of('value') / of('alone'),
-    'the flood: metadata transactions a second': of('floodPerSecond'),
+    'failover alone, ms without writes': alone,
+    [titles.failover]: value / alone,
+    'the flood: metadata transactions a second': floodPerSecond,
   };
 }

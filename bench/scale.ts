@@ -149,12 +149,10 @@ async function startManager(home: Home): Promise<Pick<Subjects, 'url' | 'manager
 /** Simulated servers use the certificate of the real one, so that TLS costs the same. */
 async function listen({ home, simulator, layout }: Subjects): Promise<void> {
   const files = await onMetadata(home, async (session) => {
-    const [row] = await session.rows('SELECT @@GLOBAL.datadir AS value');
-    return row === undefined ? '' : textOf(row, 'value');
+    const [row = {}] = await session.rows('SELECT @@ssl_cert AS certificate, @@ssl_key AS private_key');
+    return [textOf(row, 'certificate'), textOf(row, 'private_key')];
   });
-  const [certificate, key] = await Promise.all(
-    ['server-cert.pem', 'server-key.pem'].map((name) => readFile(join(files, name), 'utf8')),
-  );
+  const [certificate, key] = await Promise.all(files.map((file) => readFile(file, 'utf8')));
   if (certificate === undefined || key === undefined)
     throw new Error('the metadata server has no certificate');
   const secret = await installationSecret(home);

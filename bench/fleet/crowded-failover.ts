@@ -7,6 +7,7 @@ import type { BenchInstallation } from '../support/installation.ts';
 import type { CgroupDriver } from '../../src/agent/cgroup/driver.ts';
 import { detectCgroup } from '../../src/agent/cgroup/detect.ts';
 import { whenNotBusy } from '../../src/agent/cgroup/files.ts';
+import { sharedAbort } from '../../src/base/core/shared-abort.ts';
 
 const recoveryDeadlineMs = 60_000;
 const rowsOfRound = 100_000;
@@ -41,32 +42,43 @@ export interface Crowd {
   readonly flooders: readonly Client[];
 }
 
+/** Does not wait for the last backups, so nothing can be measured afterwards. */
 export async function inCrowd(
   { installation, clusters, flooders }: Crowd,
   work: () => Promise<number>,
 ): Promise<{ readonly value: number; readonly floodPerSecond: number }> {
-  const over = new AbortController();
+  const over = sharedAbort();
+  const { signal } = over;
   const repeat = async (step: () => Promise<unknown>): Promise<number> => {
     let count = 0;
-    for (; !over.signal.aborted; count += 1) await step();
+    try {
+      for (await step(); !signal.aborted; await step()) count += 1;
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
     return count;
   };
   const began = performance.now();
   let seconds = 0;
   const [value, counts] = await Promise.all([
-    work().finally(() => {
+    withLimits(work).finally(() => {
       seconds = (performance.now() - began) / 1000;
       over.abort();
     }),
     Promise.all(
       flooders.map((session, key) => repeat(() => session.query('SELECT pg_advisory_xact_lock($1)', [key]))),
     ),
-    ...clusters.map((id) => repeat(() => installation.run('manual_backup_cluster', { cluster_id: id }))),
+    ...clusters.map((id) =>
+      repeat(() => installation.run('manual_backup_cluster', { cluster_id: id }, signal)),
+    ),
   ]);
   return { value, floodPerSecond: (2 * counts.reduce((sum, count) => sum + count, 0)) / seconds };
 }
 
-const group = `bench-others-${String(process.pid)}`;
+/** Two cgroups, because in one the backups leave nothing to the flood. */
+export const coresOf = { backups: 0.5, flood: 0.1 };
+
+const groupOf = (name: string): string => `bench-${name}-${String(process.pid)}`;
 
 function driver(): CgroupDriver {
   const cgroup = detectCgroup();
@@ -75,19 +87,22 @@ function driver(): CgroupDriver {
 }
 
 /** Puts agents into one cgroup, with the servers and programs that they start afterwards. */
-export function gather(agents: readonly number[]): void {
-  for (const pid of agents) driver().join(group, pid);
+export function gather(name: keyof typeof coresOf, agents: readonly number[]): void {
+  for (const pid of agents) driver().join(groupOf(name), pid);
 }
 
-/** That cgroup leaves the other cores to the manager and the failover, as if it ran on other machines. */
-export async function withLimit<T>(cores: number, work: () => Promise<T>): Promise<T> {
-  driver().setLimit(group, { cores, mode: 'quota' });
+/** The cgroups leave the other cores to the manager and the failover, as if they ran on other machines. */
+async function withLimits<T>(work: () => Promise<T>): Promise<T> {
+  for (const [name, cores] of Object.entries(coresOf))
+    driver().setLimit(groupOf(name), { cores, mode: 'quota' });
   try {
     return await work();
   } finally {
-    driver().setLimit(group, null);
+    for (const name of Object.keys(coresOf)) driver().setLimit(groupOf(name), null);
   }
 }
 
 /** After the agents have ended. */
-export const removeGroup = (): Promise<void> => whenNotBusy(() => detectCgroup()?.remove(group));
+export async function removeGroups(): Promise<void> {
+  for (const name of Object.keys(coresOf)) await whenNotBusy(() => detectCgroup()?.remove(groupOf(name)));
+}

@@ -12,9 +12,6 @@ import { metadataDatabaseName } from '../../src/control/catalog/database/databas
 import { type CompPlace, type Layout, passwordOf } from './layout.ts';
 import { chunks } from '../../src/base/core/worker-pool.ts';
 
-/** In seconds, between two renewals of the lease and of the progress. */
-const renewalSeconds = 4;
-
 function summaryOf({ cluster, id }: CompPlace): string {
   const [own, node] = [`WHERE cluster_id = ${String(cluster)}`, String(id)];
   return `SELECT (SELECT MAX(id) FROM ddl_ops_log_cluster_${String(cluster)}) AS entry,
@@ -22,21 +19,24 @@ function summaryOf({ cluster, id }: CompPlace): string {
             (SELECT SUM(counted) FROM kluster_table_counts ${own} AND name_hash = 0) AS counted,
             (SELECT newest FROM kluster_turns ${own} AND id = 0) AS turn,
             EXISTS (SELECT 1 FROM kluster_lockers ${own} AND comp_id <> ${node}) AS lockers,
-            EXISTS (SELECT 1 FROM kluster_advisory_locks ${own} AND is_granted = 0) AS claims`;
+            EXISTS (SELECT 1 FROM kluster_advisory_locks ${own} AND is_granted = 0) AS claims,
+            EXISTS (SELECT 1 FROM kluster_waits ${own} AND waits <> '') AS waits,
+            EXISTS (SELECT 1 FROM kluster_questions ${own} AND comp_id = ${node} AND NOT is_taken) AS questions,
+            (SELECT GROUP_CONCAT(comp_id) FROM kluster_members ${own} AND comp_id <> ${node}) AS peers,
+            EXISTS (SELECT 1 FROM kluster_ddl_progress ${own} AND comp_id <> ${node}) AS mute`;
 }
 
-/** What an idle compute node sends in this second: see `compute/src/cluster/waker/`. */
+/** What an idle compute node sends in this second: see `compute/src/cluster/`. */
 function statementsOf({ cluster, id }: CompPlace, second: number): readonly string[] {
   const [own, node] = [`WHERE cluster_id = ${String(cluster)}`, String(id)];
-  const renewals = [
-    `UPDATE kluster_ddl_progress SET seen = NOW(3) ${own} AND comp_id = ${node}`,
-    `UPDATE kluster_leases SET beat = beat + 1 ${own} AND comp_id = ${node}`,
-  ];
-  return [
-    'EXECUTE summary',
-    `INSERT INTO kluster_members (cluster_id, comp_id) VALUES (${String(cluster)}, ${node}) ON DUPLICATE KEY UPDATE seen = NOW(3)`,
-    ...((second + id) % renewalSeconds === 0 ? renewals : []),
-  ];
+  const bySeconds = [
+    [1, `UPDATE kluster_members SET seen = NOW(3) ${own} AND comp_id = ${node} AND NOT excluded`],
+    [2, `UPDATE kluster_ddl_progress SET seen = NOW(3) ${own} AND comp_id = ${node}`],
+    [2, `SELECT comp_id, beat, seconds FROM kluster_leases ${own} AND comp_id <> ${node}`],
+    [3, `UPDATE kluster_leases SET beat = beat + 1 ${own} AND comp_id = ${node}`],
+    [4, 'EXECUTE summary'],
+  ] as const;
+  return bySeconds.flatMap(([seconds, statement]) => ((second + id) % seconds === 0 ? [statement] : []));
 }
 
 /** A thousand running threads would take the two cores from the manager, which has its own machine in a fleet of this size. */
@@ -57,6 +57,7 @@ export async function withComputeLoad<T>(
       user: `kluster_compute_${String(comp.cluster)}`,
       password: passwordOf('metadata'),
       database: metadataDatabaseName,
+      severalStatements: true,
       connectTimeoutMs: 60_000,
       statementTimeoutMs: 60_000,
     };
@@ -72,8 +73,7 @@ export async function withComputeLoad<T>(
     for (const comp of comps) sessions.set(comp, await open(comp));
     for (let second = 0; !over.signal.aborted; second += 1) {
       const next = pause(1000);
-      for (const [comp, session] of sessions)
-        for (const statement of statementsOf(comp, second)) await session.query(statement);
+      for (const [comp, session] of sessions) await session.query(statementsOf(comp, second).join(';'));
       await next;
     }
   };

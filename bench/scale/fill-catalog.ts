@@ -130,6 +130,7 @@ const derived = [
   'INSERT INTO kluster_topology (cluster_id, generation) SELECT id, 1 FROM db_clusters',
   'INSERT INTO kluster_topology_applied (comp_node_id, generation) SELECT id, 1 FROM comp_nodes',
   "INSERT INTO kluster_all_ddl_progress (cluster_id, comp_id, op_id, extension_version) SELECT db_cluster_id, id, 0, '1.9' FROM comp_nodes",
+  'INSERT INTO kluster_all_members (cluster_id, comp_id) SELECT db_cluster_id, id FROM comp_nodes',
   'INSERT INTO kluster_all_leases (cluster_id, comp_id, beat, seconds, delivered) SELECT db_cluster_id, id, 0, 15, 0 FROM comp_nodes',
 ];
 

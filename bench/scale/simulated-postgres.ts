@@ -105,7 +105,7 @@ export async function simulatePostgres(
   tls: { readonly certificate: string; readonly key: string },
   counts: Pick<SimulatedMysql, 'logins' | 'statements' | 'unknown'>,
 ): Promise<void> {
-  const secureContext = createSecureContext({ cert: tls.certificate, key: tls.key });
+  const secureContext = createSecureContext({ cert: tls.certificate, key: tls.key, ecdhCurve: 'P-256' });
   for (const comp of layout.comps()) {
     const answer = (text: string): readonly Row[] => {
       const rows = rowsFor(layout, comp, text);

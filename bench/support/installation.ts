@@ -115,11 +115,12 @@ export class BenchInstallation {
   }
 
   /** Submits a job and waits for its end; throws if it fails. */
-  async run(jobType: string, paras: Readonly<Record<string, Json>>): Promise<TimedJob> {
+  async run(jobType: string, paras: Readonly<Record<string, Json>>, signal?: AbortSignal): Promise<TimedJob> {
     const start = performance.now();
     const reply = await this.client.submit({ job_type: jobType, paras, user_name: 'bench' });
     if (!('job_id' in reply)) throw new Error(`${jobType} is not a job`);
-    for await (const event of this.client.watch(reply.job_id)) if (event.type === 'end') break;
+    for await (const event of this.client.watch(reply.job_id, { ...(signal && { signal }) }))
+      if (event.type === 'end') break;
     const wallMs = performance.now() - start;
     const job = await this.client.job(reply.job_id);
     if (job.status !== 'done') throw new Error(`${jobType} ended ${job.status}: ${job.error?.message ?? ''}`);
