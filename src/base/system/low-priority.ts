@@ -12,7 +12,8 @@ const harmless = ['ENOENT', 'ESRCH', 'EACCES', 'EPERM', 'EAGAIN', 'EROFS'];
 export function lowerPriority(pid: number, steps = 5): void {
   unlessEnded(() => {
     const priority = Math.min(constants.priority.PRIORITY_LOW, getPriority(pid) + steps);
-    // On Linux, each thread has a priority of its own.
+    // On Linux, each thread has a priority of its own. The main thread comes first, because new ones inherit from it.
+    setPriority(pid, priority);
     for (const thread of readdirSync(`/proc/${String(pid)}/task`))
       unlessEnded(() => setPriority(Number(thread), priority));
     // Servers have sessions of their own. The kernel may schedule sessions as groups, and then compares only the

@@ -4,7 +4,6 @@ import { errorText, toKlusterError } from '../../../../base/core/errors/kluster-
 import type { Json } from '../../../../base/core/json.ts';
 import { sharedAbort } from '../../../../base/core/shared-abort.ts';
 import { pause } from '../../../../base/core/timing.ts';
-import { lowerPriority } from '../../../../base/system/low-priority.ts';
 import { fetchImage } from '../../vault/image/fetch-image.ts';
 import { withBackupPlace } from './backup-place.ts';
 import { restMs } from '../../../../base/changes/pipeline/pace.ts';
@@ -65,7 +64,6 @@ async function outcome(sent: unknown): Promise<ImageMessage> {
   }
 }
 
-if (process.argv.includes('--patient')) lowerPriority(process.pid);
 process.once('disconnect', () => process.exit());
 process.once('message', (order) => {
   void outcome(order).then((message) => {

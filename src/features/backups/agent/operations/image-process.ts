@@ -4,6 +4,7 @@ import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Parse } from 'typebox/value';
 import { isErrorName, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import { lowerPriority } from '../../../../base/system/low-priority.ts';
 import type { Json } from '../../../../base/core/json.ts';
 import { sharedAbort } from '../../../../base/core/shared-abort.ts';
 import { whenAborted } from '../../../../base/core/timing.ts';
@@ -100,13 +101,15 @@ async function runProcess(
   signal: AbortSignal,
 ): Promise<Json> {
   signal.throwIfAborted();
-  const child = fork(program, isPatient ? ['--patient'] : [], {
+  const child = fork(program, [], {
     execArgv: heapOptions,
     stdio: ['ignore', 'ignore', 'inherit', 'ipc', ...descriptors],
     env: { ...process.env, ...environment },
     // Ctrl-C ends the agent, which ends this process.
     detached: true,
   });
+  // Not by the process itself, because loading its code is most of the work for a small image.
+  if (isPatient && child.pid !== undefined) lowerPriority(child.pid);
   const exited = new Promise<string>((resolve) => {
     // Not `exit`, which may come before the last message.
     child.once('close', (code, killedBy) => resolve(killedBy ?? `exit code ${String(code)}`));
