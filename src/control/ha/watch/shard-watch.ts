@@ -217,7 +217,7 @@ export class ShardWatch implements ShardGate {
     // A job still creates the nodes. Their first check must follow as soon as they are active.
     if (diagnosis === null) return { inMs: creatingIntervalMs };
     this.#report(watched, diagnosis);
-    if (diagnosis.state !== 'healthy') return nextCheck(diagnosis);
+    if (diagnosis.state !== 'healthy') return nextCheck(diagnosis, watched);
     // No agent reports it when the job fails that copies this node.
     if (watched.hasEmptyNode === true) return { inMs: watchfulIntervalMs };
     return routineCheck(healthyPace, areWatched(watched.nodes, this.#options.report));
@@ -345,7 +345,10 @@ const isPrimaryChange = ({ kind }: ShardAction): boolean =>
   kind === 'fail_over' || kind === 'hand_over' || kind === 'record_primary';
 
 /** Time of the next check, by the diagnosis of this one. */
-function nextCheck(diagnosis: Diagnosis): NextCheck {
+function nextCheck(diagnosis: Diagnosis, { nodes, primary }: Watched): NextCheck {
+  // No failover can follow, and frequent logins would only add to the load of a slow server.
+  if (diagnosis.state === 'primary_unreachable' && nodes.every(({ id }) => id === primary))
+    return { inMs: watchfulIntervalMs };
   if (diagnosis.state === 'primary_unreachable') return { inMs: urgentIntervalMs, urgent: true };
   if (diagnosis.state === 'primary_held' && diagnosis.action === null)
     return { inMs: urgentIntervalMs, urgent: true };
