@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster } from './failover/bench-cluster.ts';
-import { coresOf, gather, inCrowd, outage, removeGroups } from './fleet/crowded-failover.ts';
+import { coresOf, type Crowd, gather, inCrowd, outage, removeGroups } from './fleet/crowded-failover.ts';
 import { computeConnections, percentOfCore, statementsPerSecond } from './fleet/metadata-load.ts';
 import type { BenchOptions } from './options.ts';
 import { roundsOf, shown, type Result } from './page/result.ts';
@@ -16,8 +16,7 @@ import { withWorkspace } from './support/workspace.ts';
 const computer = '127.0.24.151';
 const ofVictim = [computer, '127.0.24.152', '127.0.24.153'];
 const ofOthers = ['127.0.24.154', '127.0.24.155'];
-const ofFlood = '127.0.24.156';
-const addresses = { manager: '127.0.24.150', machines: [...ofVictim, ...ofOthers, ofFlood] };
+const addresses = { manager: '127.0.24.150', machines: [...ofVictim, ...ofOthers] };
 const layout = { comps: '2', dbcfg: '1', storage_iplists: ofOthers, computer_iplists: ofOthers };
 const usual = { clusters: 10, sessions: 200, flooders: 100, seconds: 30, rounds: 5 };
 const quick = { clusters: 2, sessions: 10, flooders: 4, seconds: 3, rounds: 1 };
@@ -49,12 +48,10 @@ export function benchFleet(options: BenchOptions): Promise<Result> {
         ...addresses,
         failover: { fastPerHour: 1_000_000 },
       });
-      const agents = (await installation.processes()).slice(1 + ofVictim.length);
-      gather('backups', agents.slice(0, -1));
-      gather('flood', agents.slice(-1));
+      const agents = (await installation.processes()).slice(-ofOthers.length);
+      gather('servers', agents);
       const first = await createPlainCluster(installation, {
         ...layout,
-        computer_iplists: [ofFlood],
         shards: '2',
         max_connections: '200',
       });
@@ -82,7 +79,7 @@ export function benchFleet(options: BenchOptions): Promise<Result> {
         ...(await failovers(
           installation,
           victim,
-          { first, clusters, vault: join(directory, 'vault') },
+          { first, clusters, agents, vault: join(directory, 'vault') },
           size,
         )),
       };
@@ -96,7 +93,8 @@ export function benchFleet(options: BenchOptions): Promise<Result> {
         method:
           `${String(size.clusters)} clusters with two compute nodes each, ${String(size.sessions)} idle sessions, windows of ${String(size.seconds)} s. ` +
           `Failovers of a further cluster: median of ${roundsOf(size.rounds)}. Meanwhile the others back up on ${String(coresOf.backups)} cores, ` +
-          `and ${String(size.flooders)} sessions of one take advisory locks on ${String(coresOf.flood)} cores. The metadata server and its copies have no limit.`,
+          `and ${String(size.flooders)} sessions of one take advisory locks on ${String(coresOf.flood)} cores. ` +
+          `Their servers and agents share ${String(coresOf.servers)} cores. The metadata server and its copies have no limit.`,
         faults: lost === 0 ? [] : [`${String(lost)} acknowledged rows are lost`],
       };
     },
@@ -134,9 +132,9 @@ async function failovers(
   victim: BenchCluster,
   {
     first,
-    clusters,
     vault,
-  }: { readonly first: string; readonly clusters: readonly string[]; readonly vault: string },
+    ...others
+  }: Pick<Crowd, 'clusters' | 'agents'> & { readonly first: string; readonly vault: string },
   size: Size,
 ): Promise<Figures> {
   const outages: number[] = [];
@@ -154,7 +152,7 @@ async function failovers(
   const { value, floodPerSecond } = await withSessions(
     installation,
     { cluster: first, count: size.flooders },
-    (flooders) => inCrowd({ installation, clusters, flooders }, medianOutage),
+    (flooders) => inCrowd({ installation, ...others, flooders }, medianOutage),
   );
   return {
     'failover alone, ms without writes': alone,

@@ -1,3 +1,4 @@
+import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import type { BenchCluster } from '../failover/bench-cluster.ts';
@@ -13,6 +14,7 @@ const recoveryDeadlineMs = 60_000;
 const rowsOfRound = 100_000;
 /** In ms; the load runs for this time before the fault. */
 const warmMs = 5000;
+const gatherMs = 100;
 
 /** In ms; how long a client of the compute node cannot write after `kill -9` of the primary. */
 export async function outage(cluster: BenchCluster, round: number): Promise<number> {
@@ -38,13 +40,15 @@ export interface Crowd {
   readonly installation: BenchInstallation;
   /** They make one backup after the other. */
   readonly clusters: readonly string[];
+  /** The processes of their agents. */
+  readonly agents: readonly number[];
   /** Each of their statements is two transactions on the metadata server. */
   readonly flooders: readonly Client[];
 }
 
 /** Does not wait for the last backups, so nothing can be measured afterwards. */
 export async function inCrowd(
-  { installation, clusters, flooders }: Crowd,
+  { installation, clusters, agents, flooders }: Crowd,
   work: () => Promise<number>,
 ): Promise<{ readonly value: number; readonly floodPerSecond: number }> {
   const over = sharedAbort();
@@ -58,6 +62,20 @@ export async function inCrowd(
     }
     return count;
   };
+  for (const session of flooders) {
+    const { rows } = await session.query<{ pid: number }>('SELECT pg_backend_pid() AS pid');
+    gather(
+      'flood',
+      rows.map(({ pid }) => pid),
+    );
+  }
+  const known = new Set(agents.flatMap(childrenOf));
+  const gatherBackups = async (): Promise<void> => {
+    const started = agents.flatMap(childrenOf).filter((pid) => !known.has(pid));
+    for (const pid of started) known.add(pid);
+    gather('backups', started);
+    await sleep(gatherMs);
+  };
   const began = performance.now();
   let seconds = 0;
   const [value, counts] = await Promise.all([
@@ -68,6 +86,7 @@ export async function inCrowd(
     Promise.all(
       flooders.map((session, key) => repeat(() => session.query('SELECT pg_advisory_xact_lock($1)', [key]))),
     ),
+    repeat(gatherBackups),
     ...clusters.map((id) =>
       repeat(() => installation.run('manual_backup_cluster', { cluster_id: id }, signal)),
     ),
@@ -75,8 +94,11 @@ export async function inCrowd(
   return { value, floodPerSecond: (2 * counts.reduce((sum, count) => sum + count, 0)) / seconds };
 }
 
-/** Two cgroups, because in one the backups leave nothing to the flood. */
-export const coresOf = { backups: 0.5, flood: 0.1 };
+/** One cgroup for each. In a single one the flood gets nearly nothing, and the servers miss their heartbeats. */
+export const coresOf = { servers: 0.4, backups: 0.15, flood: 0.1 };
+
+const childrenOf = (pid: number): readonly number[] =>
+  (readFileSync(`/proc/${String(pid)}/task/${String(pid)}/children`, 'utf8').match(/\d+/g) ?? []).map(Number);
 
 const groupOf = (name: string): string => `bench-${name}-${String(process.pid)}`;
 
@@ -86,9 +108,15 @@ function driver(): CgroupDriver {
   return cgroup;
 }
 
-/** Puts agents into one cgroup, with the servers and programs that they start afterwards. */
-export function gather(name: keyof typeof coresOf, agents: readonly number[]): void {
-  for (const pid of agents) driver().join(groupOf(name), pid);
+/** Puts processes into one cgroup, with those that they start afterwards. */
+export function gather(name: keyof typeof coresOf, pids: readonly number[]): void {
+  for (const pid of pids) {
+    try {
+      driver().join(groupOf(name), pid);
+    } catch (error) {
+      if (existsSync(`/proc/${String(pid)}`)) throw error;
+    }
+  }
 }
 
 /** The cgroups leave the other cores to the manager and the failover, as if they ran on other machines. */

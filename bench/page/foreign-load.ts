@@ -1,5 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { readdir, readFile, readlink } from 'node:fs/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { hasCode } from '../../src/base/core/errors/has-code.ts';
 import { statFields, ticksPerSecond } from '../idle/process-usage.ts';
 import { workspacePrefix } from '../support/workspace.ts';
@@ -98,7 +99,8 @@ async function usesWorkspace(pid: number): Promise<boolean> {
 async function everyProcess(): Promise<readonly ProcessSample[]> {
   const found: ProcessSample[] = [];
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
-    const stat = await unlessGone(readFile(`/proc/${pid}/stat`, 'utf8'));
+    // The thread pool would take several percent of a core for hundreds of processes.
+    const stat = await unlessGone(nextTurn().then(() => readFileSync(`/proc/${pid}/stat`, 'utf8')));
     if (stat === '') continue;
     const field = statFields(stat);
     found.push({
