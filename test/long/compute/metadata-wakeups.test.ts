@@ -103,6 +103,13 @@ describe('two compute nodes', () => {
     other = await startSecondComputeNode(node, 2, 22_574);
   });
 
+  it('read the summary rarely without news, and are still woken', async () => {
+    const summaries = async (): Promise<number> =>
+      (await sentDuring(node, () => sleep(4000))).filter((text) => text === 'EXECUTE summary').length;
+    await expect.poll(summaries, patiently).toBe(2);
+    await expectInStep(...(await pair()));
+  });
+
   it.each(['LOCK one', 'CREATE TABLE unfinished (id int)'])(
     'are quiet in a transaction after %s',
     async (statement) => {
