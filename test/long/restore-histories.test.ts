@@ -306,7 +306,7 @@ test('backups, switchovers and rebuilds run while a move copies files, and every
 });
 
 test.each(['first', 'later'])(
-  'the time after a split can be restored if a %s backup is requested during the split',
+  'a %s backup runs during a split, and restores the times before and after its cutover',
   async (which) => {
     const cluster = await filledCluster(1);
     const [first = ''] = await shardsOf(cluster);
@@ -319,15 +319,36 @@ test.each(['first', 'later'])(
     };
     const split = await installation.submit('split_shard', paras);
     await untilCutover(split);
-    const backup = await installation.submit('manual_backup_cluster', { cluster_id: cluster, urgent: '1' });
-    await write(cluster);
-    expect((await installation.client.job(backup)).waiting_for).toHaveLength(1);
+    await backUp(cluster);
+    const before = await write(cluster);
     await cutOver(cluster, split);
-    expect(await installation.ended(backup)).toMatchObject({ status: 'done', error: null });
     await expectRestored(await write(cluster), 2);
+    await expectRestored(before, 1);
     await installation.done('delete_cluster', { cluster_id: cluster });
   },
 );
+
+test('a backup during a split survives the undo of the split', async () => {
+  const cluster = await filledCluster(1);
+  const [first = ''] = await shardsOf(cluster);
+  const split = await installation.submit('split_shard', {
+    cluster_id: cluster,
+    shard_id: first,
+    table_list: 'postgres.public.u',
+    cutover: 'manual',
+  });
+  await untilCutover(split);
+  const backup = await installation.submit('manual_backup_cluster', { cluster_id: cluster, urgent: '1' });
+  await eventually(async () => {
+    expect((await installation.client.job(backup)).steps).toHaveLength(4);
+  }, waitMs);
+  await installation.client.cancel(split);
+  expect((await installation.ended(split)).error?.message).toMatch(/cancelled on request$/);
+  expect(await installation.ended(backup)).toMatchObject({ status: 'done', error: null });
+  await expectRestored(await write(cluster), 1);
+  await expectHealthy(installation.client);
+  await installation.done('delete_cluster', { cluster_id: cluster });
+});
 
 test('a replica of the new shard that was stopped while files were copied gets the moved table', async () => {
   const cluster = await filledCluster(2, { ha_mode: 'rbr', nodes: '3' });

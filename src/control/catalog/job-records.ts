@@ -113,7 +113,7 @@ function objectOf(row: SqlRow, column: string): JsonObject {
   return value;
 }
 
-function textsOf(row: SqlRow, column: string): readonly string[] {
+export function textsOf(row: SqlRow, column: string): readonly string[] {
   const value = jsonOrUndefined(row, column);
   if (!Array.isArray(value)) throw new TypeError(`column ${column} holds no JSON array`);
   return value.map(String);

@@ -5,6 +5,7 @@ import type { Json, JsonObject } from '../../base/core/json.ts';
 import type { PlanJson } from '../../base/core/api/plan-json.ts';
 import { shownJson } from '../../base/core/user-values.ts';
 import {
+  textsOf,
   parseEvent,
   parseJob,
   parseJobId,
@@ -322,19 +323,21 @@ export async function usersJobsUnderLock(sql: Sql, jobType: string, lock: string
 }
 
 /**
- * Whether a rebuild is under way already, or a running job may have caused the fault. A move stops no node, and neither does an
- * update in its steps that wait. Other waiting jobs do not count, because a repair passes them.
+ * The rebuilds that are under way, and the running jobs that may have caused a fault. Moves and new shards stop no node, and neither
+ * does an update in its steps that wait. Other waiting jobs do not count, because a repair passes them.
  */
-export async function isLockedForRepairs(sql: Sql, lock: string): Promise<boolean> {
-  const jobs = await sql.rows(
-    `SELECT job.job_id FROM kluster_job_locks AS held JOIN kluster_jobs AS job ON job.job_id = held.job_id
-      WHERE held.lock_name = ? AND (job.phase <> 'queued' OR job.job_type = 'rebuild_node')
+export function jobsAgainstRebuild(
+  sql: Sql,
+  lock: string,
+): Promise<readonly { readonly paras: JsonObject; readonly locks: readonly string[] }[]> {
+  return sql.rows(
+    `SELECT job.job_id, job.paras, job.locks FROM kluster_job_locks AS held JOIN kluster_jobs AS job ON job.job_id = held.job_id
+      WHERE held.lock_name = ? AND (job.phase <> 'queued' OR job.job_type = 'rebuild_node') AND job.job_type <> 'add_shards'
         AND NOT EXISTS (SELECT 1 FROM kluster_job_steps AS step WHERE step.job_id = job.job_id AND step.state = 'running'
                            AND (step.path LIKE 'move_tables/%' OR step.path LIKE 'update_cluster%/wait%'))`,
     [lock],
-    parseJobId,
+    (row) => ({ paras: parseRequest(row).paras, locks: textsOf(row, 'locks') }),
   );
-  return jobs.length > 0;
 }
 
 /** Durations in ms of the last successful jobs of this type. */

@@ -13,7 +13,7 @@ import { planJson, walkBackward, walkForward } from './plan-walk.ts';
 import { repeat } from './repeat.ts';
 import { defaultRetry } from './retry.ts';
 import { StepRunner, undoable, type RunningJob } from './step-runner.ts';
-import { noSharing } from './lock-queue.ts';
+import { noSharing, onlySwitchovers } from './lock-queue.ts';
 
 /** In ms, for one attempt of `prepare`, which may read the sizes of all tables. */
 const prepareDeadlineMs = 300_000;
@@ -191,8 +191,10 @@ export class JobRun<Services> {
       await recorder.save();
       this.#fault('undo:after-store');
     }
-    while (this.#job.share(noSharing).repairs.length > 0)
+    while (this.#job.share(noSharing).repairs.length > 0) {
+      this.#job.share(onlySwitchovers);
       await sleep(repairsPollMs, this.#environment.stopping);
+    }
     if (state.prepared !== undefined) await this.#undoSteps(state.prepared);
     const left = [...state.steps].filter((step) => step.state === 'undo_failed');
     if (left.length === 0) return error;

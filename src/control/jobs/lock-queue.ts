@@ -11,16 +11,34 @@ export interface Waiting {
 /** Which jobs may start although they need the locks of a running job. */
 export interface Sharing {
   readonly repairs: boolean;
-  /** Not the repairs of this shard, nor those that name no shard. */
-  readonly exceptShard?: number;
+  /** Switchovers, even if other repairs may not. */
+  readonly switchovers?: boolean;
+  /** Not the repairs of these shards, nor those that name no shard. */
+  readonly exceptShards?: readonly number[];
   readonly backups: boolean;
 }
 
 export const noSharing: Sharing = { repairs: false, backups: false };
 
+/** For work that survives a failover. */
+export const onlySwitchovers: Sharing = { ...noSharing, switchovers: true };
+
+/** What all these steps of a job allow. */
+export function commonSharing(steps: readonly Sharing[]): Sharing {
+  if (steps.length === 0) return noSharing;
+  return {
+    repairs: steps.every(({ repairs }) => repairs),
+    switchovers: steps.every(({ repairs, switchovers = false }) => repairs || switchovers),
+    exceptShards: steps.flatMap(({ exceptShards = [] }) => exceptShards),
+    backups: steps.every(({ backups }) => backups),
+  };
+}
+
 /** The jobs that run under the locks of another one. */
 export interface Guests {
   readonly repairs: readonly JobId[];
+  /** Those of the repairs that are switchovers. */
+  readonly switchovers: readonly JobId[];
   /** Those that could not start with the present sharing. */
   readonly unwanted: readonly JobId[];
   /** How many repairs have ended so far. */
@@ -28,7 +46,7 @@ export interface Guests {
 }
 
 /** See `Mission.priority`. */
-export type Priority = 'background' | 'urgent' | 'switch' | 'repair' | 'removal';
+export type Priority = 'background' | 'urgent' | 'switch' | 'repair' | 'switchover';
 
 interface Kind {
   readonly priority?: Priority | undefined;
@@ -43,14 +61,25 @@ interface Entry extends Kind {
   endedRepairs: number;
 }
 
-const changesNodes = ({ priority }: Kind): boolean => priority === 'repair' || priority === 'removal';
+const changesNodes = ({ priority }: Kind): boolean => priority === 'repair' || priority === 'switchover';
 
 const areDifferent = (one: Kind['shard'], other: Kind['shard']): boolean =>
   one !== undefined && other !== undefined && one !== other;
 
-function admits({ sharing: { repairs, exceptShard, backups } }: Entry, guest: Entry): boolean {
+/** Repairs of different shards never wait for each other. */
+const areApart = (one: Kind, other: Kind): boolean =>
+  changesNodes(one) && changesNodes(other) && areDifferent(one.shard, other.shard);
+
+/** Of two running jobs with a common lock, only the host waits for the other one. */
+const isGuest = (host: Kind, other: Kind): boolean =>
+  !changesNodes(host) ||
+  (host.priority === 'repair' && other.priority === 'switchover' && !areApart(host, other));
+
+function admits(host: Entry, guest: Entry): boolean {
+  const { repairs, switchovers = false, exceptShards = [], backups } = host.sharing;
   if (!changesNodes(guest)) return backups && guest.locks.every(isBackupLock);
-  return repairs && (exceptShard === undefined || areDifferent(guest.shard, exceptShard));
+  const isAllowed = repairs || (switchovers && guest.priority === 'switchover');
+  return isAllowed && exceptShards.every((shard) => areDifferent(guest.shard, shard));
 }
 
 /**
@@ -58,7 +87,7 @@ function admits({ sharing: { repairs, exceptShard, backups } }: Entry, guest: En
  * started or has a smaller id. A job takes all its locks together before it starts, so there are no
  * deadlocks, and no job waits for ever. This is the in-memory copy of `kluster_job_locks`.
  *
- * Only repairs, switches and backups pass waiting jobs, and never one with the same subject. A running job can share its locks.
+ * Only repairs, switches and backups pass waiting jobs. A running job can share its locks.
  */
 export class LockQueue {
   readonly #entries = new Map<JobId, Entry>();
@@ -87,9 +116,12 @@ export class LockQueue {
   }
 
   guests(job: JobId): Guests {
-    const running = this.neighbours(job, { begun: true });
+    const running = this.neighbours(job, { begun: true }).filter((other) =>
+      isGuest(this.#entry(job), this.#entry(other)),
+    );
     return {
       repairs: running.filter((other) => changesNodes(this.#entry(other))),
+      switchovers: running.filter((other) => this.#entry(other).priority === 'switchover'),
       unwanted: running.filter((other) => !admits(this.#entry(job), this.#entry(other))),
       endedRepairs: this.#entries.get(job)?.endedRepairs ?? 0,
     };
@@ -112,7 +144,8 @@ export class LockQueue {
     const neighbours = this.neighbours(job, { begun: false });
     const entry = this.#entries.get(job);
     if (entry?.begun === true && changesNodes(entry))
-      for (const host of this.neighbours(job, { begun: true })) this.#entry(host).endedRepairs += 1;
+      for (const host of this.neighbours(job, { begun: true }))
+        if (isGuest(this.#entry(host), entry)) this.#entry(host).endedRepairs += 1;
     for (const lock of this.#entries.get(job)?.locks ?? []) {
       const jobs = this.#jobsByLock.get(lock);
       jobs?.delete(job);
@@ -137,7 +170,9 @@ export class LockQueue {
 
   #firstBefore(job: JobId, lock: string): JobId | undefined {
     const own = this.#entry(job);
-    const others = [...(this.#jobsByLock.get(lock) ?? [])].filter((other) => other !== job);
+    const others = [...(this.#jobsByLock.get(lock) ?? [])].filter(
+      (other) => other !== job && !areApart(own, this.#entry(other)),
+    );
     return (
       others.find((other) => this.#entry(other).begun && !admits(this.#entry(other), own)) ??
       others
@@ -149,7 +184,9 @@ export class LockQueue {
 
   #passes(own: Entry, job: JobId): boolean {
     const older = this.#entry(job);
-    if (own.priority === 'repair') return !changesNodes(older) || areDifferent(own.shard, older.shard);
+    // The older repair may wait for a copy that takes hours. If it can start, it goes first.
+    if (own.priority === 'switchover' && older.priority === 'repair') return this.waitingFor(job).length > 0;
+    if (changesNodes(own)) return !changesNodes(older);
     if (own.priority === 'switch') return older.priority !== 'switch';
     // Not a job that waits only for backups: it might never start.
     return (

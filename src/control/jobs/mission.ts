@@ -120,9 +120,9 @@ export interface Mission<
    * - `switch`: urgent, and it passes waiting jobs.
    * - `repair`: urgent, and it changes only nodes, in ways that a move of tables survives. It passes waiting jobs, and may run
    *   under the locks of another job: see `StepContext.share`.
-   * - `removal`: like a repair, but it passes no job, because an older one may need the node.
+   * - `switchover`: a short repair that changes no more than a failover. So it may also run beside a repair of its shard.
    */
-  readonly priority?: Priority | ((paras: JsonObject) => Priority);
+  readonly priority?: Priority;
   readonly touches: Touched;
   /** Absent if a restore or a promotion in the middle of such a job has nothing to clean up. */
   readonly leftovers?: Leftovers<Services>;

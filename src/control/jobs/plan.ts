@@ -89,6 +89,7 @@ export interface StepContext<Services> {
   /**
    * For a step that may take hours: sets which jobs may start although they need the locks of this job. The end of the attempt
    * forbids them again. Those that run go on, so the step must wait for their end before it does what they would disturb.
+   * Parallel steps share only what all of them allow.
    */
   readonly share: (sharing: Sharing) => Guests;
   /** Whether Kluster has submitted the job itself. */

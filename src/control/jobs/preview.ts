@@ -80,7 +80,7 @@ function contextOf<Services>({
       throw new KlusterError('internal', `a preview has no step ${path} whose output could be read`);
     },
     faultPoint: () => undefined,
-    share: () => ({ repairs: [], unwanted: [], endedRepairs: 0 }),
+    share: () => ({ repairs: [], switchovers: [], unwanted: [], endedRepairs: 0 }),
     isOwnJob: false,
     work: () => undefined,
   };

@@ -144,7 +144,7 @@ export class Scheduler<Services> {
     const memo = () => memoOf(state.view, mission, environment.logger);
     const recorder = new JobRecorder(environment, { state, feed, memo });
     const { paras } = state.view;
-    const priority = typeof mission?.priority === 'function' ? mission.priority(paras) : mission?.priority;
+    const priority = mission?.priority;
     const claim = {
       id: job.id,
       clusters: job.clusters ?? [],

@@ -13,8 +13,9 @@ import { plainJson } from './plain-json.ts';
 import { repeat } from './repeat.ts';
 import { defaultRetry, undoRetry } from './retry.ts';
 import { trackProgress } from '../../base/core/progress.ts';
-import { noSharing } from './lock-queue.ts';
+import { commonSharing, noSharing, type Guests, type Sharing } from './lock-queue.ts';
 import { ownUser } from './directory.ts';
+import { sleep } from '../../base/core/timing.ts';
 
 export interface RunningJob {
   readonly state: JobState;
@@ -36,11 +37,14 @@ export const undoable: ReadonlySet<StepState> = new Set(['running', 'done', 'fai
 
 /** In ms. The doctor takes a job for stuck if its log has no line for longer. */
 const progressLineMs = 3_600_000;
+const switchoverPollMs = 100;
 
 /** Runs and undoes single steps of one job, and stores the results. */
 export class StepRunner<Services> {
   readonly #environment: JobEnvironment<Services>;
   readonly #job: RunningJob;
+  /** Of the running steps, by path. */
+  readonly #sharings = new Map<string, Sharing>();
   #loggedAt = performance.now();
 
   constructor(environment: JobEnvironment<Services>, job: RunningJob) {
@@ -65,8 +69,11 @@ export class StepRunner<Services> {
         state.addNote(path, mask(text));
         await recorder.save();
       },
-      // An attempt that was given up may still run.
-      share: (sharing) => this.#job.share(signal.aborted ? noSharing : sharing),
+      share: (sharing) => {
+        // An attempt that was given up may still run.
+        if (!signal.aborted && this.#sharings.has(path)) this.#sharings.set(path, sharing);
+        return this.#share();
+      },
       isOwnJob: recorder.view.userName === ownUser,
       work: (work) => {
         leastLagMs = Math.min(leastLagMs, work.lagMs ?? Infinity);
@@ -86,6 +93,7 @@ export class StepRunner<Services> {
     const { state, recorder } = this.#job;
     if (state.step(path).state === 'done') return;
     const attempt = async () => {
+      await this.#afterSwitchovers(path, signal);
       const number = state.stepStarted(path);
       await recorder.save();
       this.#fault(path, 'before');
@@ -95,7 +103,10 @@ export class StepRunner<Services> {
         signal,
         onProgress: () => this.#logProgress(path),
         run: (scope) => step.run(this.context(path, number, scope)),
-      }).finally(() => this.#job.share(noSharing));
+      }).finally(() => {
+        this.#sharings.set(path, noSharing);
+        this.#share();
+      });
       this.#fault(path, 'after-run');
       return plainJson(output, `output of step ${path}`);
     };
@@ -107,6 +118,9 @@ export class StepRunner<Services> {
       const reason: unknown = stopped ? signal.reason : error;
       await this.#failed(path, reason);
       throw stopped ? reason : errorOfStep(step.title, reason);
+    } finally {
+      this.#sharings.delete(path);
+      this.#share();
     }
     state.stepDone(path, output);
     await recorder.save();
@@ -147,6 +161,20 @@ export class StepRunner<Services> {
     }
     await recorder.save();
     this.#fault(path, 'undo-after-store');
+  }
+
+  #share(): Guests {
+    return this.#job.share(commonSharing([...this.#sharings.values()]));
+  }
+
+  /** No step begins during a switchover, which a parallel step or an earlier leader may have let in. */
+  async #afterSwitchovers(path: string, signal: AbortSignal): Promise<void> {
+    this.#sharings.set(path, noSharing);
+    const [first] = this.#share().switchovers;
+    if (first === undefined) return;
+    this.#job.state.addNote(path, `waiting for the end of job ${String(first)}`);
+    await this.#job.recorder.save();
+    while (this.#share().switchovers.length > 0) await sleep(switchoverPollMs, signal);
   }
 
   #logProgress(path: string): void {

@@ -24,6 +24,7 @@ import {
 } from './clusters/remake-compute-node.ts';
 import { namedComp } from './clusters/update-compute-nodes.ts';
 import { restartRetry } from './nodes/instances.ts';
+import { besideSwitchovers } from './shared-locks.ts';
 
 const RebuildParas = Type.Object({
   cluster_id: identifier({ description: 'Id of the cluster.', codes: { invalid: 70_132 } }),
@@ -108,7 +109,7 @@ async function requireNoLocalData({ services, signal }: Context, node: ComputeNo
 
 function planOf({ clusterId: cluster, comp, settings }: RebuildPrepared): Group<Services> {
   return serial('rebuild_comp', `make ${comp.name} anew`, [
-    {
+    besideSwitchovers({
       kind: 'step',
       key: 'snapshot',
       title: 'take a snapshot of the definitions',
@@ -122,9 +123,9 @@ function planOf({ clusterId: cluster, comp, settings }: RebuildPrepared): Group<
         await requireNoLocalData(context, node);
         return null;
       },
-    },
+    }),
     pointOfNoReturn,
-    {
+    besideSwitchovers({
       kind: 'step',
       key: 'remake',
       title: `empty ${comp.name}, and let it apply the definitions`,
@@ -139,6 +140,6 @@ function planOf({ clusterId: cluster, comp, settings }: RebuildPrepared): Group<
         await checkComputeNode(context.services.catalog, node.id, context.signal);
         return null;
       },
-    },
+    }),
   ]);
 }

@@ -2,8 +2,8 @@ import { errorText } from '../../base/core/errors/kluster-error.ts';
 import type { JobId } from '../../base/core/ids.ts';
 import { reportProgress } from '../../base/core/progress.ts';
 import { sleep } from '../../base/core/timing.ts';
-import { noSharing, type Sharing } from '../jobs/lock-queue.ts';
-import type { Step, StepContext } from '../jobs/plan.ts';
+import { noSharing, onlySwitchovers, type Sharing } from '../jobs/lock-queue.ts';
+import type { PlanNode, Step, StepContext } from '../jobs/plan.ts';
 import { isLastingFault } from '../../base/engines/faults.ts';
 
 type Context = Pick<StepContext<unknown>, 'share' | 'signal' | 'note'>;
@@ -11,18 +11,27 @@ type Context = Pick<StepContext<unknown>, 'share' | 'signal' | 'note'>;
 const pollMs = 200;
 
 export const repairsAndBackups: Sharing = { repairs: true, backups: true };
+const onlyRepairs: Sharing = { repairs: true, backups: false };
+
+/**
+ * Ends the sharing, unless repairs are running: one may take hours, and others must not queue behind a job that only waits for it.
+ * @returns these repairs
+ */
+function endSharing({ share }: Context, meanwhile: Sharing): readonly JobId[] {
+  const { repairs } = share(noSharing);
+  return repairs.length === 0 ? repairs : share(meanwhile).repairs;
+}
 
 /**
  * For a step that only waits: sets whether repairs and backups may start.
  * @returns the repairs that are running
  */
-export const allowRepairs = ({ share }: Context, isAllowed: boolean): readonly JobId[] =>
-  share(isAllowed ? repairsAndBackups : noSharing).repairs;
+export const allowRepairs = (context: Context, isAllowed: boolean): readonly JobId[] =>
+  isAllowed ? context.share(repairsAndBackups).repairs : endSharing(context, repairsAndBackups);
 
-/** Sets the sharing, and waits for the end of the running jobs that it excludes. */
-async function shareOnly(context: Context, sharing: Sharing): Promise<void> {
+async function untilNone(context: Context, running: () => readonly JobId[]): Promise<void> {
   for (let noted: JobId | undefined; ; await sleep(pollMs, context.signal)) {
-    const [other] = context.share(sharing).unwanted;
+    const [other] = running();
     if (other === undefined) return;
     if (other !== noted) await context.note(`waiting for the end of job ${String(other)}`);
     noted = other;
@@ -33,8 +42,8 @@ async function shareOnly(context: Context, sharing: Sharing): Promise<void> {
 
 /** Waits until no other job uses the locks. Repairs may still start while a backup runs. */
 export async function untilAlone(context: Context): Promise<void> {
-  await shareOnly(context, { repairs: true, backups: false });
-  await shareOnly(context, noSharing);
+  await untilNone(context, () => context.share(onlyRepairs).unwanted);
+  await untilNone(context, () => endSharing(context, onlyRepairs));
 }
 
 /**
@@ -47,12 +56,12 @@ export async function besideOthers<T>(
   work: () => Promise<T>,
 ): Promise<T> {
   for (;;) {
-    await shareOnly(context, sharing);
+    await untilNone(context, () => context.share(sharing).unwanted);
     const { endedRepairs } = context.share(sharing);
     const [outcome] = await Promise.allSettled([work()]);
     if (outcome.status === 'rejected' && context.signal.aborted) throw outcome.reason;
     // Without a repair nothing is shared any more: the work may have waited for the last backup.
-    if (context.share(noSharing).repairs.length > 0) await shareOnly(context, { ...sharing, repairs: false });
+    await untilNone(context, () => endSharing(context, sharing));
     if (outcome.status === 'fulfilled') return outcome.value;
     const wasDisturbed = context.share(noSharing).endedRepairs > endedRepairs;
     if (!wasDisturbed || isLastingFault(outcome.reason)) throw outcome.reason;
@@ -66,9 +75,10 @@ export const sharedStep = <Services>(sharing: Sharing, step: Step<Services>): St
   run: (context) => besideOthers(context, sharing, () => step.run(context)),
 });
 
-/** The same step, which shares its locks with no backup. */
-export const withoutBackups = <Services>(step: Step<Services>): Step<Services> => ({
-  ...step,
-  run: (context) =>
-    step.run({ ...context, share: (sharing) => context.share({ ...sharing, backups: false }) }),
-});
+/** The same steps, which let switchovers run. */
+export function besideSwitchovers<Services>(node: PlanNode<Services>): PlanNode<Services> {
+  if (node.kind === 'point_of_no_return') return node;
+  return node.kind === 'step'
+    ? sharedStep(onlySwitchovers, node)
+    : { ...node, steps: node.steps.map(besideSwitchovers) };
+}

@@ -9,6 +9,7 @@ import type { Services } from '../jobs/services.ts';
 import { sameLimit, setCpuLimit } from './nodes/cpu-limit.ts';
 import { restartRetry } from './nodes/instances.ts';
 import { nodeAt, readNodeAt, type ClusterNode } from '../queries/node-at.ts';
+import { nodesLock } from '../jobs/job-shard.ts';
 
 const codes = { missing: 70_101, invalid: 70_102 };
 const modes = ['quota', 'share'] as const;
@@ -67,8 +68,9 @@ export const updateInstanceCgroup = defineMission<Services>()({
   priority: 'repair',
 
   async admit(services, paras) {
-    const { node } = await chosenNode(services, paras);
-    return { admitted: true, locks: [`cluster:${String(node.clusterId)}`] };
+    const { kind, node } = await chosenNode(services, paras);
+    const nodes = nodesLock(node.clusterId, kind === 'storage' ? node.shardId : 0);
+    return { admitted: true, locks: [`cluster:${String(node.clusterId)}`, nodes] };
   },
 
   async prepare({ services, signal }, paras) {

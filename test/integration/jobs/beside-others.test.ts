@@ -1,11 +1,15 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
 import type { JobId } from '../../../src/base/core/ids.ts';
-import { serial } from '../../../src/control/jobs/plan.ts';
+import { parallel, serial } from '../../../src/control/jobs/plan.ts';
 import { controlInstance } from '../../../src/control/missions/control-instance/mission.ts';
 import { deleteNode } from '../../../src/control/missions/delete-node/mission.ts';
 import { manualSwitch } from '../../../src/control/missions/manual-switch/mission.ts';
-import { repairsAndBackups, sharedStep } from '../../../src/control/missions/shared-locks.ts';
+import {
+  besideSwitchovers,
+  repairsAndBackups,
+  sharedStep,
+} from '../../../src/control/missions/shared-locks.ts';
 import { manualBackupCluster } from '../../../src/features/backups/missions/backup/manual-backup-cluster.ts';
 import { rebuildIndexesMission } from '../../../src/features/indexes/missions/rebuild-indexes.ts';
 import { manualswRcr } from '../../../src/features/standby/missions/switch/switch-mission.ts';
@@ -56,14 +60,56 @@ async function start(plans: readonly ScriptNode[], concurrency = 32) {
 }
 type Jobs = Awaited<ReturnType<typeof start>>;
 
-it('a job that takes a node away does not pass an older job of the same user', async () => {
-  const gate = new Gate();
-  const jobs = await start([gated('long', gate), step('older'), step('delete_node')]);
-  await jobs.submit('long', cluster);
-  const ids = [await jobs.submit('older', cluster), await jobs.submit('delete_node', cluster)];
-  gate.open();
-  await Promise.all(ids.map((id) => jobs.ended(id)));
-  expect(jobs.log).toEqual(['run long', 'run older', 'run delete_node']);
+it('the removal of a node passes waiting jobs, and keeps its turn among repairs', async () => {
+  const jobs = await start([
+    sharedStep(repairsAndBackups, gated('move')),
+    step('older'),
+    step('delete_node'),
+    step('control_instance'),
+  ]);
+  await jobs.submit('move', both);
+  await jobs.hasRun('move');
+  for (const script of ['older', 'delete_node', 'control_instance']) await jobs.submit(script, cluster);
+  await jobs.hasRun('control_instance');
+  expect(jobs.log).toEqual(['run move', 'run delete_node', 'run control_instance']);
+});
+
+it('a switchover runs only while all parallel steps allow it', async () => {
+  const [first, switching] = [new Gate(), new Gate()];
+  const jobs = await start([
+    parallel('nodes', 'all', [
+      besideSwitchovers(gated('copy')),
+      serial('other', 'all', [gated('first', first), step('second')]),
+    ]),
+    serial('manual_switch', 'all', [gated('switch', switching), step('switched')]),
+  ]);
+  const id = await jobs.submit('nodes', cluster);
+  await Promise.all([first.reached, jobs.hasRun('copy')]);
+  const waiting = await jobs.engine.get(await jobs.submit('manual_switch', cluster));
+  expect(waiting?.waitingFor).toEqual([{ lock: 'cluster:1', job: id }]);
+  first.open();
+  await switching.reached;
+  switching.open();
+  await jobs.hasRun('second');
+  expect(jobs.log.slice(2)).toEqual(['run switch', 'run switched', 'run second']);
+});
+
+it('a move that waits for a long repair holds up no switchover', async () => {
+  const moving = new Gate();
+  const jobs = await start([
+    sharedStep(repairsAndBackups, gated('move', moving)),
+    besideSwitchovers(gated('control_instance')),
+    step('manual_switch'),
+  ]);
+  const id = await jobs.submit('move', both);
+  await jobs.submit('control_instance', cluster);
+  await jobs.hasRun('control_instance');
+  moving.open();
+  await expect
+    .poll(async () => (await jobs.engine.get(id))?.notes.join(), soon)
+    .toContain('waiting for the end');
+  await jobs.submit('manual_switch', cluster);
+  await jobs.hasRun('manual_switch');
 });
 
 it('the switch of a pair does not queue behind waiting routine jobs', async () => {
@@ -160,7 +206,7 @@ it('a new manager begins the next step of a move only after the repair beside it
     .toContain('waiting for the end');
   repairing.open();
   await jobs.ended(id);
-  expect(jobs.log.slice(-2)).toEqual(['run repaired', 'run switch']);
+  expect(jobs.log.slice(-3)).toEqual(['run repaired', 'run copy', 'run switch']);
 });
 
 it('a cancelled move is undone after the repair beside it', async () => {

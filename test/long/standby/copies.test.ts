@@ -308,7 +308,32 @@ test.for([
       value,
     });
   await fill(primary);
-  await ground.pair(primary, standby);
+  // The copy waits for the end of this transaction, and a switchover does not wait for the copy.
+  const source = (await firstShard(primary)).primary;
+  await onNode(source, 'CREATE DATABASE direct', 'CREATE TABLE direct.t (id int PRIMARY KEY)');
+  await onNode(source, "XA START 'x'", 'INSERT INTO direct.t VALUES (1)', "XA END 'x'", "XA PREPARE 'x'");
+  const job = await ground.installation.submit('create_rcr', {
+    cluster_id: standby,
+    master_info: { cluster_id: primary },
+  });
+  await ground.installation.when(
+    job,
+    'fetching',
+    ({ steps }) =>
+      steps.some(({ path, work }) => path.endsWith('fetch/shard_1') && work !== undefined && work !== null),
+    patience.timeout,
+  );
+  const { id, primary: old } = await firstShard(standby);
+  await ground.done('manual_switch', {
+    cluster_id: standby,
+    shard_id: id,
+    master_hostaddr: `${old.hostaddr}_${String(old.port)}`,
+  });
+  await onNode(source, "XA COMMIT 'x'");
+  const { error, notes } = await ground.installation.ended(job, timeout);
+  expect(error).toBeNull();
+  expect(notes.join()).toContain('has another primary');
+  await expectNoLeftCopy();
   await expectFollowing(primary, standby);
   await ground.done('copy_standby_shards', { cluster_id: standby, shard_id: (await firstShard(standby)).id });
   await expectFollowing(primary, standby);

@@ -161,14 +161,14 @@ describe('LockQueue', () => {
     for (const [index, shard] of [2, 2, 1].entries())
       queue.add(jobId(2 + index), ['cluster:7'], false, { priority: 'repair', shard });
     queue.add(jobId(5), [backup], false);
-    queue.share(move, { repairs: true, exceptShard: 2, backups: false });
+    queue.share(move, { repairs: true, exceptShards: [2], backups: false });
     expect([2, 3, 4, 5].filter((id) => queue.waitingFor(jobId(id)).length === 0)).toEqual([4]);
     queue.begin(jobId(4));
-    expect(queue.guests(move)).toEqual({ repairs: [4], unwanted: [], endedRepairs: 0 });
+    expect(queue.guests(move)).toEqual({ repairs: [4], switchovers: [], unwanted: [], endedRepairs: 0 });
     queue.share(move, noSharing);
     expect(queue.guests(move).unwanted).toEqual([4]);
     queue.remove(jobId(4));
-    expect(queue.guests(move)).toEqual({ repairs: [], unwanted: [], endedRepairs: 1 });
+    expect(queue.guests(move)).toEqual({ repairs: [], switchovers: [], unwanted: [], endedRepairs: 1 });
   });
 
   it('names the lock and its holder, and the next in line once the holder has ended', () => {

@@ -137,6 +137,16 @@ export class Shards {
     return (await this.list(sql, cluster)).filter(({ id }) => !partial.has(id));
   }
 
+  /** Shards of a cluster to which tables are being moved. */
+  async listReceiving(sql: Sql, cluster: ClusterId): Promise<readonly Shard[]> {
+    const targets = await sql.rows(
+      'SELECT dest_shard FROM table_move_jobs WHERE when_ended IS NULL',
+      [],
+      (row) => numberOf(row, 'dest_shard'),
+    );
+    return (await this.list(sql, cluster)).filter(({ id }) => targets.includes(id));
+  }
+
   /** Its nodes must be removed before. Has no effect if there is no such shard. */
   async remove(sql: Sql, id: ShardId): Promise<void> {
     await sql.execute('DELETE FROM shards WHERE id = ?', [id]);

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
-import { isLockedForRepairs } from '../../catalog/jobs.ts';
+import { jobsAgainstRebuild } from '../../catalog/jobs.ts';
 import type { RebuildAction, RebuildCandidate } from '../diagnose/diagnosis.ts';
 import type { RepairContext } from './repair-context.ts';
+import { shardOfJob } from '../../jobs/job-shard.ts';
 
 /** User name of the jobs that the health loop submits. */
 const userName = 'kluster';
@@ -10,7 +11,7 @@ const periodMs = 30 * 60_000;
 const urgentPeriodMs = 60_000;
 
 /**
- * Submits a job that rebuilds a node, unless another job works on the cluster, because that job may have
+ * Submits a job that rebuilds a node, unless another job works on its shard, because that job may have
  * caused the fault. The idempotency key allows one rebuild per cause and period, even if several checks or
  * managers find the fault. If the rebuild of a node did not help within the period, the next candidate is
  * rebuilt.
@@ -20,12 +21,13 @@ export async function requestRebuild(
   { others, urgent, ...first }: RebuildAction,
   signal: AbortSignal,
 ): Promise<void> {
-  const { catalog, cluster, canRebuild } = context;
+  const { catalog, cluster, shard, canRebuild } = context;
   if (!canRebuild) return;
   const lock = `cluster:${String(cluster.id)}`;
   const period = Math.floor(Date.now() / (urgent ? urgentPeriodMs : periodMs));
   for (const candidate of [first, ...others]) {
-    if (await catalog.database.read((sql) => isLockedForRepairs(sql, lock), signal)) return;
+    const jobs = await catalog.database.read((sql) => jobsAgainstRebuild(sql, lock), signal);
+    if (jobs.some(({ paras, locks }) => (shardOfJob(paras, locks) ?? shard.id) === shard.id)) return;
     await request(context, candidate, `${urgent ? 'urgent:' : ''}${String(period)}`);
   }
 }

@@ -13,6 +13,7 @@ import { startProxies } from '../proxies/start-proxies.ts';
 import { recordedComps, stepPaths, type AddCompsPrepared } from './prepared.ts';
 import { activate } from './steps/activate.ts';
 import { recordComps } from './steps/record-comps.ts';
+import { besideSwitchovers } from '../shared-locks.ts';
 
 /**
  * 1. Start the compute nodes and record them as being created.
@@ -34,15 +35,17 @@ export function addCompsPlan(prepared: AddCompsPrepared): Group<Services> {
     parallel(
       'connect',
       'connect the compute nodes to the shards',
-      orders.map((order, index) => ({
-        ...connectStep(order, idOf(index)),
-        deadlineMs: definitionsDeadlineMs,
-        async run(context: Context) {
-          await connectComputeNode(context.services, idOf(index)(context), context.signal);
-          await awaitServing(context, idOf(index)(context));
-          return null;
-        },
-      })),
+      orders.map((order, index) =>
+        besideSwitchovers({
+          ...connectStep(order, idOf(index)),
+          deadlineMs: definitionsDeadlineMs,
+          async run(context: Context) {
+            await connectComputeNode(context.services, idOf(index)(context), context.signal);
+            await awaitServing(context, idOf(index)(context));
+            return null;
+          },
+        }),
+      ),
     ),
     {
       kind: 'step',

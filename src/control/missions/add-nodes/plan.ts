@@ -24,6 +24,7 @@ import { stepPaths, type AddNodesPrepared, type Growing, type GrowingShard } fro
 import { recordNodes } from './record-nodes.ts';
 import { takeOverMetadata } from './take-over-metadata.ts';
 import { catalogStep } from '../catalog-step.ts';
+import { besideSwitchovers } from '../shared-locks.ts';
 
 /** Maximum lag in seconds of a replica that is copied; if all lag more, the primary is copied. */
 const replicaDelay = 15;
@@ -42,7 +43,7 @@ export function addNodesPlan(prepared: AddNodesPrepared): Group<Services> {
     parallel(
       'install',
       'install the nodes',
-      growing.map((one) => installNodes(prepared, one)),
+      growing.map((one) => besideSwitchovers(installNodes(prepared, one))),
     ),
     recordNodes(prepared, growing),
     parallel(

@@ -11,6 +11,7 @@ import { updateComputeNodes } from '../clusters/update-compute-nodes.ts';
 import { recordedShards, stepPaths, type AddShardsPrepared } from './prepared.ts';
 import { joinCluster } from './steps/join-cluster.ts';
 import { recordShards } from './steps/record-shards.ts';
+import { besideOthers, besideSwitchovers, repairsAndBackups } from '../shared-locks.ts';
 
 /** The steps that features add. */
 export interface AddShardsSteps {
@@ -33,8 +34,16 @@ export function addShardsPlan(prepared: AddShardsPrepared, { storeImages }: AddS
     cluster: clusterId(prepared.clusterId),
     shards: (context) => context.outputOf(stepPaths.record, recordedShards).shardIds.map((id) => shardId(id)),
   };
+  // An undo removes only the nodes that this job has made, so nobody else may change the new shards.
+  const besideRepairs = (step: Step<Services>): Step<Services> => ({
+    ...step,
+    run: (context) =>
+      besideOthers(context, { ...repairsAndBackups, exceptShards: mirrors.shards(context) }, () =>
+        step.run(context),
+      ),
+  });
   return serial('add_shards', `add shards to ${prepared.clusterName}`, [
-    parallel('install', 'install the shards', orders.map(installShard)),
+    besideSwitchovers(parallel('install', 'install the shards', orders.map(installShard))),
     parallel(
       'reach',
       'check that compute nodes reach the shards',
@@ -44,10 +53,12 @@ export function addShardsPlan(prepared: AddShardsPrepared, { storeImages }: AddS
     serial('mirror', 'copy the mirrored tables to the shards', [
       updateComputeNodes(prepared.comps),
       beginMirrors(mirrors),
-      copyMirrors(mirrors),
+      besideRepairs(copyMirrors(mirrors)),
     ]),
-    ...(prepared.hasBackup === true ? [storeImages(prepared)] : []),
-    ...(prepared.hasStandby === true ? [awaitStandbyCopies(prepared.clusterId, mirrors.shards)] : []),
+    ...(prepared.hasBackup === true ? [besideRepairs(storeImages(prepared))] : []),
+    ...(prepared.hasStandby === true
+      ? [besideRepairs(awaitStandbyCopies(prepared.clusterId, mirrors.shards))]
+      : []),
     pointOfNoReturn,
     joinCluster(mirrors),
     updateComputeNodes(prepared.comps),

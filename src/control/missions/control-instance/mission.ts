@@ -24,7 +24,7 @@ export const controlInstance = defineMission<Services>()({
   prepared: controlInstancePrepared,
   example: { hostaddr: '192.168.0.2', port: '57001', control: 'restart', machine_type: 'storage' },
   doneText: 'control instance successfully',
-  priority: (paras) => (paras['control'] === 'stop' ? 'removal' : 'repair'),
+  priority: 'repair',
 
   async admit(services, paras) {
     const { kind, node } = await chosenNode(services, paras);

@@ -10,6 +10,7 @@ import { deleteNodeExample, deleteNodeParas } from './parameters.ts';
 import { deleteNodePlan } from './plan.ts';
 import { deleteNodeRules, prepareDeleteNode } from './prepare.ts';
 import { deleteNodePrepared } from './prepared.ts';
+import { nodesLock } from '../../jobs/job-shard.ts';
 
 export const deleteNode = defineMission<Services>()({
   jobType: 'delete_node',
@@ -20,11 +21,16 @@ export const deleteNode = defineMission<Services>()({
   prepared: deleteNodePrepared,
   example: deleteNodeExample,
   doneText: 'delete node successfully',
-  priority: 'removal',
-  admit: (services, paras) =>
-    paras.cluster_id === metadataClusterId
-      ? admitMetadataNode(services, paras)
-      : admitChange(services, deleteNodeRules(services, paras)),
+  priority: 'repair',
+  async admit(services, paras) {
+    if (paras.cluster_id === metadataClusterId) return admitMetadataNode(services, paras);
+    const admission = await admitChange(services, deleteNodeRules(services, paras));
+    // The request need not name the shard.
+    const { database, storageNodes } = services.catalog;
+    const node = await database.read((sql) => storageNodes.findByAddress(sql, paras));
+    if (!admission.admitted || node === undefined) return admission;
+    return { admitted: true, locks: [...admission.locks, nodesLock(node.clusterId, node.shardId)] };
+  },
   prepare: (context, paras) =>
     paras.cluster_id === metadataClusterId
       ? prepareMetadataNode(context, paras)

@@ -17,7 +17,7 @@ export const manualSwitch = defineMission<Services>()({
   prepared: manualSwitchPrepared,
   example: { cluster_id: '1', shard_id: '1', master_hostaddr: '192.168.0.2_57001' },
   doneText: 'OK',
-  priority: 'repair',
+  priority: 'switchover',
   async admit(services, paras) {
     const request = await readRequest(services, paras);
     return 'shard' in request

@@ -118,6 +118,11 @@ export async function chooseTarget(
   { shard, cluster, master, assigned }: SwitchRequest,
   signal: AbortSignal,
 ): Promise<ManualSwitchPrepared> {
+  if (master.status === 'creating')
+    throw new KlusterError(
+      'switchover_refused',
+      `${shard.name} is out of service until its data are replaced`,
+    );
   const context = await readShardContext(services.catalog, shard.id, signal);
   const serving = context.nodes.filter(isInUse);
   const observe = (node: StorageNode) =>

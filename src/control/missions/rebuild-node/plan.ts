@@ -13,6 +13,9 @@ import type { OldDataOrder } from './old-data-place.ts';
 import { defaultReplicaDelay, type RebuildNodeParas } from './parameters.ts';
 import type { RebuildingNode, RebuildNodePrepared, RebuildStep } from './prepared.ts';
 import { requireRebuild } from '../nodes/rebuild-check.ts';
+import { besideOthers, sharedStep } from '../shared-locks.ts';
+import { noSharing, onlySwitchovers, type Sharing } from '../../jobs/lock-queue.ts';
+import { followPrimary } from '../nodes/join-shard.ts';
 
 type Context = StepContext<Services>;
 
@@ -26,6 +29,8 @@ interface Order extends RebuildNodeSteps {
   readonly prepared: RebuildNodePrepared;
   /** Nodes of this wave and of later ones. Nodes of earlier waves are active again and can be used. */
   readonly except: readonly RebuildingNode[];
+  /** Of the steps that take long. */
+  readonly sharing: Sharing;
 }
 
 /**
@@ -51,7 +56,17 @@ export function rebuildNodePlan(
         `wave_${String(index + 1)}`,
         `rebuild ${wave.map(colonAddress).join(', ')}`,
         wave.map((node) =>
-          rebuildOne({ ...steps, paras, prepared, except: prepared.waves.slice(index).flat() }, node),
+          rebuildOne(
+            {
+              ...steps,
+              paras,
+              prepared,
+              except: prepared.waves.slice(index).flat(),
+              // A node of a later wave is still in service, and must not become the primary.
+              sharing: index === prepared.waves.length - 1 ? onlySwitchovers : noSharing,
+            },
+            node,
+          ),
         ),
       ),
     ),
@@ -65,9 +80,11 @@ function rebuildOne(order: Order, node: RebuildingNode): Group<Services> {
   return serial(`node_${String(node.nodeId)}`, `rebuild ${colonAddress(node)}`, [
     check(order, node),
     save(order, node),
-    ...(backup === undefined ? [] : [order.backupOldData({ node, backup, clusterId, isDeleted })]),
+    ...(backup === undefined
+      ? []
+      : [sharedStep(order.sharing, order.backupOldData({ node, backup, clusterId, isDeleted }))]),
     clear(order, node),
-    clone(order, node),
+    sharedStep(order.sharing, clone(order, node)),
     synchronise(order, node),
   ]);
 }
@@ -236,8 +253,20 @@ function clone(order: Order, node: RebuildingNode): Step<Services> {
 }
 
 function synchronise(order: Order, node: RebuildingNode): Step<Services> {
-  return serveStep(
+  const serving = serveStep(
     { key: 'rebuild_sync', title: `let ${colonAddress(node)} catch up and join the shard`, weight: 2 },
     joining(order, node),
   );
+  return {
+    ...serving,
+    async run(context) {
+      // Catching up takes long. Only the rest of the step needs a primary that stays.
+      await besideOthers(context, order.sharing, async () => {
+        const now = await currentShard(context, order, node);
+        if (now.cluster.haMode !== 'mgr' && replicaOf(now, rowOf(node).id).status !== 'active')
+          await followPrimary(context, now, node);
+      });
+      return serving.run(context);
+    },
+  };
 }

@@ -15,7 +15,7 @@ import { allowRepairs } from '../shared-locks.ts';
 
 /**
  * Steps that only wait. Repairs may run meanwhile; the health checks recognize these steps by the `wait` with which their
- * keys begin (`isLockedForRepairs`).
+ * keys begin (`jobsAgainstRebuild`).
  */
 
 /** In ms; long, because giving up may mean to copy every updated replica again. */

@@ -71,7 +71,10 @@ export const manualBackupCluster = defineMission<Services>()({
     if (paras.cluster_id === metadataOnly) return { clusterName: 'the metadata server', storage, shards: [] };
     return catalog.database.read(async (sql) => {
       const cluster = await requireCluster(catalog, sql, paras.cluster_id);
+      // A split may put its new shard into use at any time. In this order of the reads, one of them finds the shard.
+      const receiving = await catalog.shards.listReceiving(sql, cluster.id);
       const shards = await catalog.shards.listFull(sql, cluster.id);
+      const provisional = receiving.filter(({ id }) => shards.every((full) => full.id !== id));
       const [former] = await catalog.backups.list(sql, cluster.id);
       const isEncrypted = (await catalog.backupKeys.find(sql, cluster.id))?.isUsed ?? false;
       return {
@@ -81,7 +84,10 @@ export const manualBackupCluster = defineMission<Services>()({
         isEncrypted,
         storage,
         retention: await catalog.backupRetentions.of(sql, cluster.id),
-        shards: shards.map(({ id, name }) => ({ id, name })),
+        shards: [
+          ...shards.map(({ id, name }) => ({ id, name })),
+          ...provisional.map(({ id, name }) => ({ id, name, isProvisional: true })),
+        ],
       };
     }, signal);
   },

@@ -12,7 +12,14 @@ export const backupPrepared = Type.Object({
   storage: Type.String(),
   /** Absent for the metadata server alone, and in jobs of earlier versions. */
   retention: Type.Optional(Type.Object({ days: Type.Integer(), images: Type.Integer() })),
-  shards: Type.Array(Type.Object({ id: Type.Integer(), name: Type.String() })),
+  shards: Type.Array(
+    Type.Object({
+      id: Type.Integer(),
+      name: Type.String(),
+      /** The new shard of a split, which is removed if the split is undone. */
+      isProvisional: Type.Optional(Type.Boolean()),
+    }),
+  ),
 });
 export type BackupPrepared = Static<typeof backupPrepared>;
 /** Data that all parts of a backup share. */

@@ -1,3 +1,4 @@
+import Type from 'typebox';
 import type { Backup } from '../../../../control/catalog/backups/backups.ts';
 import { folderOf, metadataFolder } from '../../../../base/core/backups/folders.ts';
 import { beginOf, defaultRetention, hasOutdatedImage } from '../../../../base/core/backups/retention.ts';
@@ -20,12 +21,13 @@ export function recordBackup(cluster: number, prepared: BackupPrepared): Step<Se
       const { services, signal, jobId } = context;
       const { catalog } = services;
       const series = seriesOf(prepared);
-      const shards = prepared.shards.map(({ id, name }) => ({
-        shardId: id,
-        name,
-        folder: folderOf(services, series, name),
-        ...context.outputOf(stepPaths.shard(id), storedImage),
-      }));
+      const shards = prepared.shards.flatMap(({ id, name }) => {
+        // Null: its split was undone.
+        const image = context.outputOf(stepPaths.shard(id), Type.Union([storedImage, Type.Null()]));
+        return image === null
+          ? []
+          : [{ shardId: id, name, folder: folderOf(services, series, name), ...image }];
+      });
       const metadata = {
         shardId: 0,
         name: 'metadata',

@@ -43,6 +43,9 @@ export function storeShard(
   { canWait }: Pick<Storing, 'canWait'>,
 ): Step<Services> {
   const series = seriesOf(prepared);
+  const isGone = async ({ services, signal }: Context): Promise<boolean> =>
+    shard.isProvisional === true &&
+    (await services.catalog.shardRecords.find(shardId(shard.id), signal)) === undefined;
   return {
     kind: 'step',
     key: `shard_${String(shard.id)}`,
@@ -52,6 +55,7 @@ export function storeShard(
     retry: storeRetry,
     async run(context) {
       const { services, signal } = context;
+      if (await isGone(context)) return null;
       const now = await readShard(services, shardId(shard.id), signal);
       const wish = { except: [], allowPrimary: true, maximumDelay, negligibleDelay, avoidsDonors: true };
       const source = await chooseSource(now, wish, signal);
@@ -69,6 +73,7 @@ export function storeShard(
     },
     async undo(context) {
       const { services, signal } = context;
+      if (await isGone(context)) return;
       const { nodes } = await readShard(services, shardId(shard.id), signal);
       const key = keyOf(context, `shard${String(shard.id)}`);
       for (const node of nodes) await services.agents.of(node).removeOperation(key, { signal });

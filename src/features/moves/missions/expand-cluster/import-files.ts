@@ -19,7 +19,7 @@ import { sharedStep, repairsAndBackups } from '../../../../control/missions/shar
 export function importFiles(prepared: ExpandPrepared): Step<Services> {
   // Neither a clone nor an image of the new shard has the files that wait for their import.
   const sharing = isPhysical(prepared)
-    ? { repairs: true, exceptShard: prepared.target, backups: false }
+    ? { repairs: true, exceptShards: [prepared.target], backups: false }
     : repairsAndBackups;
   return sharedStep(sharing, {
     kind: 'step',

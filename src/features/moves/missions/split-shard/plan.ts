@@ -17,7 +17,7 @@ import { startStorageNode } from '../../../../control/missions/clusters/start-st
 import { updateComputeNodes } from '../../../../control/missions/clusters/update-compute-nodes.ts';
 import { compareRows } from '../expand-cluster/compare-rows.ts';
 import { followChanges } from '../expand-cluster/follow-changes.ts';
-import { plannedMove } from '../expand-cluster/move.ts';
+import { sharingBeforeImage, plannedMove } from '../expand-cluster/move.ts';
 import { stepPaths } from '../expand-cluster/prepared.ts';
 import { awaitRoutes, cleanUp } from '../expand-cluster/settle.ts';
 import { storeImage } from '../expand-cluster/store-image.ts';
@@ -28,7 +28,7 @@ import { cloneSteps, spreadStep } from './clone-steps.ts';
 import { detachStep, divideStep, dropOthers } from './divide.ts';
 import { isInCharge, late, undoneUnlessInCharge } from './late-steps.ts';
 import { newShardOf, splitPaths, type SplitPrepared } from './prepared.ts';
-import { withoutBackups } from '../../../../control/missions/shared-locks.ts';
+import { repairsAndBackups, sharedStep } from '../../../../control/missions/shared-locks.ts';
 
 /**
  * 1. Clone the old shard to a new node, which follows it.
@@ -43,6 +43,7 @@ export function splitPlan(prepared: SplitPrepared): Group<Services> {
   if (order === undefined) throw new RangeError('the decisions contain no shard');
   const mirrors = mirrorOrder(prepared);
   const join = joinCluster(mirrors);
+  const sharing = sharingBeforeImage(prepared.move);
   const makeShard = [
     serial('install', `install ${order.name}`, [
       serial(order.name, `install ${order.name}`, [
@@ -55,7 +56,7 @@ export function splitPlan(prepared: SplitPrepared): Group<Services> {
     ]),
     ...cloneSteps(prepared, order),
     detachStep(prepared, order),
-    divideStep(prepared, order),
+    sharedStep(sharing, divideStep(prepared, order)),
     spreadStep(prepared, order),
     replicateShard(order),
     testShard(order),
@@ -68,20 +69,22 @@ export function splitPlan(prepared: SplitPrepared): Group<Services> {
     serial('mirror', 'copy the mirrored tables to the shard', [
       updateComputeNodes(prepared.comps),
       beginMirrors(mirrors),
-      copyMirrors(mirrors),
+      sharedStep(sharing, copyMirrors(mirrors)),
     ]),
   ];
   return serial(stepPaths.root, `split ${prepared.sourceName} of ${prepared.clusterName}`, [
     ...makeShard.map((node) => undoneUnlessInCharge(prepared, node)),
     ...late(prepared, (move) => [
+      // From here on every new backup includes the new shard. The step `image` adds it to earlier ones.
       claimStep(move),
-      // A backup lacks the new shard until `join`. So none may run unless the step `image` follows, which adds the shard.
-      move.backup === null ? withoutBackups(followChanges(move)) : followChanges(move),
+      followChanges(move),
       ...storeImage(move),
-      withoutBackups(compareRows(move)),
+      compareRows(move),
     ]),
-    ...(prepared.hasStandby === true ? [awaitStandbyCopies(prepared.clusterId, mirrors.shards)] : []),
-    ...late(prepared, (move) => [withoutBackups(switchOver(move, join))]),
+    ...(prepared.hasStandby === true
+      ? [sharedStep(repairsAndBackups, awaitStandbyCopies(prepared.clusterId, mirrors.shards))]
+      : []),
+    ...late(prepared, (move) => [switchOver(move, join)]),
     pointOfNoReturn,
     join,
     updateComputeNodes(prepared.comps),

@@ -21,6 +21,8 @@ import { adoptShard, discardCopies, fetchShard } from './fetch-shard.ts';
 import { inheritFormerData, inheritFormerTables, rememberFormerData } from './former-data.ts';
 import { ownShard, requireMachines, startOf, type CopiedShard, type CopyOrder } from './order.ts';
 import { givePairAccount } from './pair-accounts.ts';
+import { besideOthers, besideSwitchovers } from '../../../../control/missions/shared-locks.ts';
+import { onlySwitchovers } from '../../../../control/jobs/lock-queue.ts';
 
 const deadlineMs = 600_000;
 
@@ -51,10 +53,15 @@ export function fetchCopies(order: CopyOrder): Group<Services> {
     deadlineMs: cloneDeadlineMs,
     retry: copyRetry,
     async run(context) {
-      const now = await ownShard(context, order, shard);
-      await requireMachines(context, now);
-      await fetchShard(context, now, shard);
-      return null;
+      for (;;) {
+        const now = await ownShard(context, order, shard);
+        await requireMachines(context, now);
+        await besideOthers(context, onlySwitchovers, () => fetchShard(context, now, shard));
+        if ((await ownShard(context, order, shard)).primary.id === now.primary.id) return null;
+        // Otherwise the new primary would fetch its copy while the standby is out of service.
+        await context.note(`${shard.name} has another primary, which fetches the copy again`);
+        await discardCopies(context, now);
+      }
     },
     async undo(context) {
       await discardCopies(context, await ownShard(context, order, shard));
@@ -76,8 +83,9 @@ export function installCopies(order: CopyOrder): Group<Services> {
 export function replaceData(order: CopyOrder): Group<Services> {
   const shardSteps = (shard: CopiedShard): Group<Services> =>
     serial(shard.name, `replace the data of ${shard.name}`, [
-      adoptStep(order, shard),
-      replicasStep(order, shard),
+      // For the other shards. This one is out of service, and refuses a switchover.
+      besideSwitchovers(adoptStep(order, shard)),
+      besideSwitchovers(replicasStep(order, shard)),
       serveStep(order, shard),
     ]);
   return serial('replace', 'replace the data of the shards', [

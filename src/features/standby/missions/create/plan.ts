@@ -28,6 +28,7 @@ import {
   type CreateParas,
   type CreatePrepared,
 } from './prepare.ts';
+import { repairsAndBackups, sharedStep } from '../../../../control/missions/shared-locks.ts';
 
 const defaultLagLimitSeconds = 60;
 const deadlineMs = 120_000;
@@ -195,14 +196,14 @@ export function createPlan(paras: CreateParas, prepared: CreatePrepared): Group<
     fetchCopies(order),
     installCopies(order),
     pointOfNoReturn,
-    {
+    sharedStep(repairsAndBackups, {
       kind: 'step',
       key: 'catch_up',
       title: 'apply the definitions, and the changes since the copy',
       weight: 3,
       deadlineMs: catchUpMs,
       run: (context) => catchUp(context, standby.cluster).then(() => null),
-    },
+    }),
     {
       kind: 'step',
       key: 'announce',

@@ -35,6 +35,7 @@ import { endPreparedBranches } from './last-transactions.ts';
 import { Arrived, arrivedNote, startsNote } from './notes.ts';
 import { peerJobStep, workOutputs } from './peer-jobs.ts';
 import { wrongState } from './steer.ts';
+import { repairsAndBackups, sharedStep } from '../../../../control/missions/shared-locks.ts';
 
 const deadlineMs = 120_000;
 const catchUpMs = 7 * 86_400_000;
@@ -238,7 +239,7 @@ function ownSteps(cluster: ClusterId, own: Own, discardUnsaved: boolean): readon
     turnStep(cluster, own),
     installCopies(order),
     rejoinDefinitionsStep(cluster),
-    followStep(cluster),
+    sharedStep(repairsAndBackups, followStep(cluster)),
   ];
 }
 
