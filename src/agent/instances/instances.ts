@@ -36,6 +36,7 @@ import { pin, pinOf } from './instance-version.ts';
 import { withSize } from './instance-size.ts';
 import { Instance } from './instance.ts';
 import { strayProcesses } from './stray-processes.ts';
+import { savedFiles } from '../../base/engines/mysql/replication/save-transactions.ts';
 
 export interface InstancesOptions {
   /** Directory for the agent's data; created if missing. Only one agent can use it at a time. */
@@ -169,7 +170,8 @@ export class Instances {
       directories.push(...(await strayDirectories(base, owned)));
       for (const uid of this.engines.uids) processes.push(...strayProcesses(base, owned, uid));
     }
-    return { directories, processes };
+    // Metadata servers have base directories of their own.
+    return { directories, processes, saved: await savedFiles([...bases, ...this.baseDirectories]) };
   }
 
   /** Base directories of all instances, with duplicates. */

@@ -341,6 +341,17 @@ export interface Strays {
   /** Directories that an agent has created for an instance. */
   readonly directories: readonly string[];
   readonly processes: readonly StrayProcess[];
+  /** Older agents do not report them. */
+  readonly saved?: readonly SavedFiles[];
+}
+
+/** A directory with transactions that rebuilds have saved. */
+export interface SavedFiles {
+  readonly directory: string;
+  readonly count: number;
+  readonly bytes: number;
+  /** Of the first few files. */
+  readonly names: readonly string[];
 }
 
 export interface StrayProcess {

@@ -1,4 +1,4 @@
-import { chmod, mkdir, mkdtemp, readdir, rename, stat } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readdir, rename, stat, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { unlessMissing } from '../core/errors/has-code.ts';
 import { withDeadline } from '../core/abort.ts';
@@ -18,6 +18,10 @@ export interface Template {
 
 const complete = 'complete';
 const makingMs = 180_000;
+const dayMs = 86_400_000;
+/** Each version of an engine has its own template. One that is deleted is made again when it is needed. */
+const keptMs = 30 * dayMs;
+const lockEnding = '.lock';
 
 /** Creates each template only once, also if several calls or processes need it at the same time. */
 export class TemplateStore {
@@ -46,17 +50,39 @@ export class TemplateStore {
 
   async #findOrMake(template: Template, signal: AbortSignal): Promise<string> {
     const final = join(this.#root, template.name, complete);
-    if (await exists(final)) return final;
     const parent = join(this.#root, template.name);
-    await mkdir(parent, { recursive: true });
-    const lock = await lockFile(join(this.#root, `${template.name}.lock`), signal);
-    try {
-      if (await exists(final)) return final;
+    if ((await unusedMs(parent)) < dayMs && (await exists(final))) return final;
+    await this.#locked(parent, signal, async () => {
+      await mkdir(parent, { recursive: true });
+      await utimes(parent, new Date(), new Date());
+      if (await exists(final)) return;
       await removeHalfMade(parent);
       await this.#make(template, { parent, final, signal });
-      return final;
+    });
+    await this.#removeUnused(signal);
+    return final;
+  }
+
+  async #locked(parent: string, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
+    await mkdir(this.#root, { recursive: true });
+    const lock = await lockFile(`${parent}${lockEnding}`, signal);
+    try {
+      await work();
     } finally {
       await lock.release();
+    }
+  }
+
+  async #removeUnused(signal: AbortSignal): Promise<void> {
+    for (const name of (await readdir(this.#root)).filter((one) => one.endsWith(lockEnding))) {
+      const parent = join(this.#root, name.slice(0, -lockEnding.length));
+      if ((await unusedMs(parent)) < keptMs) continue;
+      await this.#locked(parent, signal, async () => {
+        if ((await unusedMs(parent)) < keptMs) return;
+        // After a crash, nobody must take the rest for a complete template.
+        await unlessMissing(rename(join(parent, complete), join(parent, 'unused')));
+        await removeTree(parent);
+      });
     }
   }
 
@@ -76,6 +102,12 @@ export class TemplateStore {
       await removeTree(making);
     }
   }
+}
+
+/** The time of the directory is that of its last use, to within a day. 0 if it is missing. */
+async function unusedMs(parent: string): Promise<number> {
+  const found = await unlessMissing(stat(parent));
+  return found === undefined ? 0 : Date.now() - found.mtimeMs;
 }
 
 async function exists(path: string): Promise<boolean> {

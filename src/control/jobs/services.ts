@@ -22,6 +22,8 @@ export interface Services {
   readonly machineSecret: ReplaceableSecret;
   /** Password rule for application accounts whose requests give none; absent: random passwords. */
   readonly applicationPassword?: 'user name' | undefined;
+  /** Absent: nobody has decided how long the audit log is kept. */
+  readonly auditDays?: number | undefined;
   /** Names of the administrators' tokens that the configuration contains in plain text. */
   readonly readableTokens: readonly string[];
   readonly liveness: Liveness;

@@ -88,7 +88,7 @@ export const homeConfigSchema = Type.Object(
           eventDays: days,
           /** Closed alarms and their messages; default 90. */
           alarmDays: days,
-          /** Default: for ever. */
+          /** Default: for ever. `kluster up` gives a new home a limit. */
           auditDays: days,
         },
         { additionalProperties: false },

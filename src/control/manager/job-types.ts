@@ -40,6 +40,7 @@ import { queries } from '../queries/all.ts';
 import { defineDoctor } from '../queries/doctor/doctor.ts';
 import { metadataSizeCheck } from '../queries/doctor/metadata-size.ts';
 import { type AllJobTypes, type ManagerFeature } from './feature.ts';
+import { keptRecordsCheck } from '../queries/doctor/kept-records.ts';
 
 type FeatureSteps = AddShardsSteps & DeleteShardSteps & RebuildNodeSteps;
 
@@ -89,7 +90,11 @@ const ownImmediateJobs: readonly ImmediateJob<Services>[] = [
 /** @param steps have names, so that the plan of a job can be read in one place */
 export function allJobTypes(features: readonly ManagerFeature[], steps: FeatureSteps): AllJobTypes {
   const guards = features.flatMap((feature) => feature.guards ?? []);
-  const doctor = defineDoctor([metadataSizeCheck, ...features.flatMap(({ checks = [] }) => checks)]);
+  const doctor = defineDoctor([
+    metadataSizeCheck,
+    keptRecordsCheck,
+    ...features.flatMap(({ checks = [] }) => checks),
+  ]);
   return {
     missions: [...ownMissions(steps), ...features.flatMap(({ missions = [] }) => missions)].map((mission) =>
       guards.reduce((guarded, guard) => guard(guarded), mission),

@@ -86,7 +86,9 @@ export async function storeBundle(
     initialState: 'existing',
     managers: bundle.managers,
   });
-  const joined = { ...config, ...bundle.config };
+  // The limit that a new home gets must not delete the audit records of an older installation.
+  const { auditDays: _, ...retention } = config.retention ?? {};
+  const joined = { ...config, retention, ...bundle.config };
   await writeHomeConfig(home, joined);
   return joined;
 }

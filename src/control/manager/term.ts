@@ -144,6 +144,7 @@ export class Term {
       installationSecret: secret,
       machineSecret: options.machineSecret,
       applicationPassword: config.applicationPassword,
+      auditDays: config.retention?.auditDays,
       readableTokens: config.tokens.flatMap((token) => ('token' in token ? [token.name] : [])),
       liveness: this.#watches.agentWatch,
       shards: this.#watches.shardWatch,

@@ -17,6 +17,7 @@ import { makeCluster, newMachine } from '../../support/catalog/catalog-fixtures.
 import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { management, startSmallCluster, type SmallCluster } from '../../support/clusters/small-cluster.ts';
 import { computeNodeId } from '../../../src/base/core/ids.ts';
+import { StandbyCommit } from '../../../src/features/standby/engines/mysql/follow/standby-commit.ts';
 
 const place = { hostaddr: '127.0.0.1', agentPort: 25_632, storagePort: 25_635, computePort: 25_691 };
 const signal = new AbortController().signal;
@@ -192,6 +193,23 @@ describe('decisions', () => {
     expect([await left(), await deciders()]).toEqual([[], [compId]]);
   });
 
+  it('to abort stay only while the follower of a standby may ask for them', async () => {
+    await change(
+      insert(1, 5, 'abort'),
+      insert(2, 4),
+      insert(3, 3, 'abort'),
+      `UPDATE ${log} SET comp_node_id = 0`,
+    );
+    await catalog.database.administer(async (session) => {
+      await StandbyCommit.open(session, log);
+      await forget();
+      expect(await left()).toEqual([3]);
+      await session.query('DO RELEASE_ALL_LOCKS()');
+    });
+    await forget();
+    expect(await left()).toEqual([]);
+  });
+
   it('are deleted behind one from a time when the clock was ahead', async () => {
     await change(insert(1, -24 * 365), insert(2, 5));
     await forget();
@@ -206,6 +224,20 @@ describe('decisions', () => {
     });
     expect(await left()).toEqual([]);
   }, 60_000);
+});
+
+it('pairs that ended long ago are deleted', async () => {
+  const old = 'NOW() - INTERVAL 200 DAY';
+  await change(
+    `INSERT INTO cluster_rcr_infos (id, status, update_ts) VALUES (1, 'deleted', ${old}), (2, 'deleted', NOW()), (3, 'running', ${old})`,
+    'INSERT INTO cluster_rcr_meta_sync (rcr_infos_id, update_ts) SELECT id, update_ts FROM cluster_rcr_infos',
+  );
+  await forgetHistory(catalog, { jobDays: 90, eventDays: 30, alarmDays: 90, auditDays: 0 }, signal);
+  expect(
+    await numbers(
+      'SELECT id AS n FROM cluster_rcr_infos UNION ALL SELECT rcr_infos_id FROM cluster_rcr_meta_sync ORDER BY n',
+    ),
+  ).toEqual([2, 2, 3, 3]);
 });
 
 it('old failovers are deleted although the deletion of old alarms fails', async () => {

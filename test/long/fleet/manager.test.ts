@@ -1,4 +1,6 @@
 import { existsSync } from 'node:fs';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { StorageNode } from '../../../src/base/core/model.ts';
 import { pause } from '../../../src/base/core/timing.ts';
@@ -42,6 +44,22 @@ afterAll(async () => {
   await probe?.close();
   await installation?.close();
 });
+
+it('the doctor names saved transactions and a large audit log without a limit', async () => {
+  const doctor = async () =>
+    JSON.stringify(await installation.client.submit({ job_type: 'doctor', paras: {}, user_name: 'test' }));
+  const [machine] = await probe.rows("SELECT logdir FROM server_nodes WHERE machine_type = 'storage'");
+  const directory = join(String(machine?.['logdir']), 'saved-transactions');
+  await mkdir(directory);
+  await writeFile(join(directory, 'node.job7.sql'), 'BEGIN');
+  await probe.change(
+    'INSERT INTO kluster_audit (id, entry, code) SELECT 1000000, entry, code FROM kluster_audit LIMIT 1',
+  );
+  expect(await doctor()).toMatch(/saved_transactions.*node\.job7\.sql.*audit_log_unlimited/);
+  await rm(directory, { recursive: true });
+  await probe.change('DELETE FROM kluster_audit WHERE id >= 1000000');
+  expect(await doctor()).not.toMatch(/saved_transactions|audit_log_unlimited/);
+}, 60_000);
 
 const primary = async (): Promise<StorageNode> =>
   (await probe.cluster(id)).shards[0]?.primary ?? expect.fail('there is no shard');

@@ -321,7 +321,7 @@ test.for([
     'fetching',
     ({ steps }) =>
       steps.some(({ path, work }) => path.endsWith('fetch/shard_1') && work !== undefined && work !== null),
-    patience.timeout,
+    timeout,
   );
   const { id, primary: old } = await firstShard(standby);
   await ground.done('manual_switch', {

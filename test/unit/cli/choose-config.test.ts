@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,6 +7,7 @@ import { FreePorts } from '../../../src/control/cli/free-port.ts';
 import { chooseConfig as choose, type ChosenByUser } from '../../../src/control/cli/up/choose-config.ts';
 import { ensureHome, homeAt, type Home } from '../../../src/control/manager/home.ts';
 import { readHomeConfig, type HomeConfig } from '../../../src/control/manager/home-config.ts';
+import { storeBundle } from '../../../src/control/manager/join.ts';
 
 const hostaddr = '127.0.6.41';
 const user = { hostaddr, port: 26_021, agentPort: 26_022 };
@@ -47,6 +48,30 @@ async function chooseConfig(of: Home, by: ChosenByUser, say: (text: string) => v
     await ports.release();
   }
 }
+
+test('only a new home gets a limit for its audit log', async () => {
+  expect((await chooseConfig(home, user, quiet)).retention).toEqual({ auditDays: 730 });
+  await rm(home.configFile);
+  await writeFile(home.metadataCredentialsFile, '{}');
+  expect((await chooseConfig(home, user, quiet)).retention).toBeUndefined();
+  await rm(home.metadataCredentialsFile);
+  expect((await chooseConfig(home, user, quiet)).retention).toBeUndefined();
+});
+
+test('a new manager brings no limit for the audit log into an installation', async () => {
+  const config = await chooseConfig(home, user, quiet);
+  const bundle = {
+    secret: 's'.repeat(64),
+    catalogKey: 'k'.repeat(64),
+    metadata: { nodes: [{ hostaddr, port: 1 }], user: 'u', password: 'p' },
+    authority: { certificate: '', key: '' },
+    managers: [],
+    config: { tokens: [] },
+  };
+  expect((await storeBundle(home, bundle, { config, consensusPort: 2, channelPort: 3 })).retention).toEqual(
+    {},
+  );
+});
 
 test('free ports are taken as asked, stored, and kept', async () => {
   const chosen = await chooseConfig(home, user, quiet);

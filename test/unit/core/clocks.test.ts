@@ -23,6 +23,7 @@ const byTheTimeOfDay = new Set([
   'base/core/trust/request-signature.ts',
   'base/core/trust/server-certificates.ts',
   'base/system/bounded-log.ts',
+  'base/engines/template.ts',
   'base/engines/mysql/copies/last-copy.ts',
   'base/engines/mysql/variables/persisted-variables.ts',
   'base/engines/mysql/copies/quiet-tables.ts',

@@ -1,4 +1,4 @@
-import { readFile, readdir, writeFile } from 'node:fs/promises';
+import { readFile, readdir, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { engineUser } from '../../../src/base/engines/installation/installation.ts';
@@ -27,6 +27,20 @@ test('parallel requests for a template, also from several stores, create it once
   expect(new Set(directories).size).toBe(1);
   expect(made).toHaveLength(1);
   expect(await readFile(join(directories[0] ?? '', 'file'), 'utf8')).toBe('content');
+});
+
+test('templates that were not used for a month are deleted, and made again on demand', async () => {
+  const { made, template, root } = await countingTemplate();
+  const store = new TemplateStore(root, await engineUser());
+  const use = (name: string) => store.directory({ ...template, name });
+  const ages = { old: 40, recent: 20, wanted: 40 };
+  for (const name of Object.keys(ages)) await use(name);
+  for (const [name, days] of Object.entries(ages))
+    await utimes(join(root, name), 0, Date.now() / 1000 - days * 86_400);
+  await use('wanted');
+  expect((await readdir(root)).filter((name) => name in ages).toSorted()).toEqual(['recent', 'wanted']);
+  expect(await readFile(join(await use('old'), 'file'), 'utf8')).toBe('content');
+  expect(made).toHaveLength(4);
 });
 
 test('a failed creation is not used: the next request starts again', async () => {

@@ -46,6 +46,16 @@ export class Audit {
     }
   }
 
+  /** Reads only the ends of the log, because its ids have no gaps. */
+  async count(sql: Sql): Promise<number> {
+    const [count = 0] = await sql.rows(
+      'SELECT COALESCE(MAX(id) - MIN(id) + 1, 0) AS count FROM kluster_audit WHERE id > 0',
+      [],
+      (row) => numberOf(row, 'count'),
+    );
+    return count;
+  }
+
   /** Newest first. */
   list(
     sql: Sql,

@@ -12,6 +12,8 @@ const tracesOfWork = {
     AND NOT EXISTS (SELECT 1 FROM kluster_jobs AS job WHERE job.job_id = kluster_all_move_requests.job_id)`,
   kluster_all_table_changes: `seen_at < ${keptSince} - INTERVAL 1 MINUTE`,
   kluster_imports: `ended_at < ${keptSince} AND workers = '[]' AND NOT has_slot`,
+  cluster_rcr_infos: `status = 'deleted' AND update_ts < ${keptSince} AND id NOT IN (SELECT rcr_id FROM kluster_sides)`,
+  cluster_rcr_meta_sync: `update_ts < ${keptSince} AND rcr_infos_id NOT IN (SELECT id FROM cluster_rcr_infos)`,
   // The failovers of the last hour decide how soon the next one may follow.
   rbr_consfailover: `timestamp < ${keptSince} - INTERVAL 1 HOUR`,
 } as const;

@@ -1,11 +1,12 @@
 import Type from 'typebox';
 import Value from 'typebox/value';
-import { branchName, type GlobalTransaction } from '../../../base/core/global-transaction.ts';
+import { followerCompId, branchName, type GlobalTransaction } from '../../../base/core/global-transaction.ts';
 import { quoteIdentifier } from '../../../base/engines/mysql/session/quote.ts';
 import { type SqlSession } from '../../../base/engines/sql.ts';
 import { commitLogTable } from './cluster-logs.ts';
 import { oneOf } from '../database/columns.ts';
 import { firstRow, numberOf, textOf, type Sql } from '../database/sql.ts';
+import { decisionLock } from '../../../base/engines/mysql/replication/follower-locks.ts';
 
 const ShardNumbers = Type.Array(Type.Integer());
 
@@ -95,6 +96,24 @@ export class CommitLog {
       [],
       (row) => ({ at: numberOf(row, 'at'), now: numberOf(row, 'now') }),
     );
+  }
+
+  /**
+   * No follower of a standby asks for an abort before this time, as in `Needless`. A suspended one must find its abort. But it decides
+   * one transaction after the other, in the one session that has the lock: a later commit, or the end of this session, shows that it
+   * is past the transaction.
+   */
+  async passedByFollower(sql: Sql, clusterName: string): Promise<number> {
+    const log = commitLogTable(clusterName);
+    const [at = 0] = await sql.rows(
+      `SELECT IF(IS_FREE_LOCK(?), UNIX_TIMESTAMP(), COALESCE((
+         SELECT FLOOR(UNIX_TIMESTAMP(prepare_ts)) FROM ${quoteIdentifier(log)} FORCE INDEX (PRIMARY)
+          WHERE comp_node_id = CAST(? AS UNSIGNED) AND next_txn_cmd = 'commit' AND prepare_ts <= NOW(6)
+          ORDER BY id DESC LIMIT 1), 0)) AS at`,
+      [decisionLock(log), followerCompId],
+      (row) => numberOf(row, 'at'),
+    );
+    return at;
   }
 
   /**

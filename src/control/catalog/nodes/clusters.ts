@@ -46,8 +46,8 @@ const removals = [
   'DELETE FROM cluster_logicalbackup_record WHERE cluster_id = ?',
   'DELETE FROM cluster_scheduler_jobs WHERE cluster_id = ?',
   "DELETE FROM kluster_imports WHERE cluster_id = ? AND ended_at IS NOT NULL AND workers = '[]'",
-  "UPDATE cluster_rcr_infos SET status = 'deleted' WHERE id IN (SELECT rcr_id FROM kluster_sides WHERE cluster_id = ?)",
-  `UPDATE cluster_rcr_meta_sync SET meta_sync_state = 'deleted'
+  "UPDATE cluster_rcr_infos SET status = 'deleted', update_ts = NOW() WHERE id IN (SELECT rcr_id FROM kluster_sides WHERE cluster_id = ?)",
+  `UPDATE cluster_rcr_meta_sync SET meta_sync_state = 'deleted', update_ts = NOW()
     WHERE rcr_infos_id IN (SELECT rcr_id FROM kluster_sides WHERE cluster_id = ?)`,
   'UPDATE kluster_followers SET is_retired = 1 WHERE cluster_id = ?',
   'DELETE FROM kluster_sides WHERE cluster_id = ?',

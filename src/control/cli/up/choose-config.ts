@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { generatePassword } from '../../../base/core/trust/seal.ts';
 import { startRefusal } from '../../http/access.ts';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
@@ -7,6 +8,9 @@ import { defaultPorts, readHomeConfig, writeHomeConfig, type HomeConfig } from '
 import type { Home } from '../../manager/home.ts';
 import { readLiveProcess } from '../../manager/process-file.ts';
 import type { FreePorts } from '../free-port.ts';
+
+/** Written into the configuration instead of being a default, so that an update deletes no audit records. */
+const newRetention = { auditDays: 730 };
 
 /** Options of `kluster up`; all have defaults. */
 export interface ChosenByUser {
@@ -33,7 +37,9 @@ export async function chooseConfig(
 ): Promise<HomeConfig> {
   const stored = await readHomeConfig(home);
   if (stored !== undefined) refuseChange(home, stored, user);
-  const before: Partial<HomeConfig> = stored ?? {};
+  // A manager can also have run without a configuration.
+  const before: Partial<HomeConfig> =
+    stored ?? (existsSync(home.metadataCredentialsFile) ? {} : { retention: newRetention });
   const hostaddr = before.hostaddr ?? user.hostaddr ?? '127.0.0.1';
   const bind = before.bind ?? user.bind ?? hostaddr;
   const { port, agentPort, metadataPort } = await serverPorts(

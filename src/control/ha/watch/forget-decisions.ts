@@ -73,9 +73,12 @@ export class OldDecisions {
     const before = (seconds: number): number => Math.max(0, Math.floor(oldest.now - keptSeconds - seconds));
     const commitsBefore = (seconds: number): number =>
       before(Math.max(Math.min(patienceSeconds, seconds), unarchivedSeconds ?? 0));
-    // Nothing shows that a suspended follower has ended.
+    const passed = await catalog.database.peek(
+      (sql) => catalog.commitLog.passedByFollower(sql, name),
+      signal,
+    );
     const times = new Map<number, Needless['before']>([
-      [followerCompId, { commit: commitsBefore(0), abort: 0 }],
+      [followerCompId, { commit: commitsBefore(0), abort: Math.min(passed, before(0)) }],
     ]);
     // Before the nodes, each of which is recorded before it gets its partition.
     const deleted = new Set(

@@ -1,10 +1,15 @@
 /** Each session of a follower has a named lock, by which its successor can end it. A lost machine closes no connection. */
+import { createHash } from 'node:crypto';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import { disconnectHolder, getsLock, releaseLock } from '../session/named-lock.ts';
 import type { SqlSession } from '../../sql.ts';
 
 export const rowsLock = 'kluster_follower_rows';
 export const definitionLock = 'kluster_follower_definition';
+
+/** At the metadata server. Names of locks have at most 64 characters. */
+export const decisionLock = (commitLog: string): string =>
+  `kluster_follower_${createHash('sha256').update(commitLog).digest('hex').slice(0, 32)}`;
 
 /** A session that was ended keeps its lock while it rolls back. Shorter than the deadline of a statement. */
 const waitSeconds = 8;

@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
-import { readdir, stat } from 'node:fs/promises';
+import { lstat, readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import type { SavedTransactions, SaveTransactionsRequest } from '../../../core/agent-protocol.ts';
+import type { SavedFiles, SavedTransactions, SaveTransactionsRequest } from '../../../core/agent-protocol.ts';
 import { hasCode, unlessMissing } from '../../../core/errors/has-code.ts';
 import { errorText } from '../../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../../core/gtid-set.ts';
@@ -22,7 +22,7 @@ interface LogPlace {
   readonly user: EngineUser;
 }
 
-/** Directory below the machine's log directory. Kluster never deletes these files. */
+/** Directory below the machine's log directory. Kluster never deletes these files: the doctor names them. */
 const savedDirectory = 'saved-transactions';
 const deadlineMs = 3_000_000;
 
@@ -59,6 +59,25 @@ export async function saveTransactions(
     lacking = lacking.union(found);
   }
   return { files, gtids: saved.toString(), torn: torn.length === 0 ? null : torn.join('; ') };
+}
+
+const namesShown = 5;
+
+/** What is saved below these base directories. */
+export async function savedFiles(bases: readonly string[]): Promise<readonly SavedFiles[]> {
+  const found: SavedFiles[] = [];
+  for (const directory of new Set(bases.map((base) => join(base, savedDirectory)))) {
+    const entry = await lstat(directory).catch((error: unknown) => {
+      if (hasCode(error, 'ENOENT', 'ENOTDIR')) return undefined;
+      throw error;
+    });
+    const files = entry?.isDirectory() === true ? await logsOf(directory, /\.sql$/) : [];
+    let bytes = 0;
+    for (const file of files) bytes += (await unlessMissing(lstat(file)))?.size ?? 0;
+    const names = files.slice(0, namesShown).map((file) => basename(file));
+    if (files.length > 0) found.push({ directory, count: files.length, bytes, names });
+  }
+  return found;
 }
 
 async function exists(path: string): Promise<boolean> {

@@ -1,4 +1,4 @@
-import { createHash, randomInt } from 'node:crypto';
+import { randomInt } from 'node:crypto';
 import { KlusterError } from '../../../../../base/core/errors/kluster-error.ts';
 import {
   branchName,
@@ -8,7 +8,7 @@ import {
 } from '../../../../../base/core/global-transaction.ts';
 import { quoteIdentifier } from '../../../../../base/engines/mysql/session/quote.ts';
 import { textOf, type SqlSession } from '../../../../../base/engines/sql.ts';
-import { takeOverLock } from '../../../../../base/engines/mysql/replication/follower-locks.ts';
+import { decisionLock, takeOverLock } from '../../../../../base/engines/mysql/replication/follower-locks.ts';
 import type { Position } from '../position.ts';
 import type { StandbyShard } from './standby-shard.ts';
 
@@ -50,11 +50,7 @@ export class StandbyCommit {
    * @param metadata with the account of the standby's compute nodes
    */
   static async open(metadata: SqlSession, commitLog: string): Promise<StandbyCommit> {
-    // Names of locks have at most 64 characters.
-    await takeOverLock(
-      metadata,
-      `kluster_follower_${createHash('sha256').update(commitLog).digest('hex').slice(0, 32)}`,
-    );
+    await takeOverLock(metadata, decisionLock(commitLog));
     return new StandbyCommit(metadata, commitLog);
   }
 
