@@ -137,11 +137,11 @@ export class Shards {
     return (await this.list(sql, cluster)).filter(({ id }) => !partial.has(id));
   }
 
-  /** Shards of a cluster to which tables are being moved. */
-  async listReceiving(sql: Sql, cluster: ClusterId): Promise<readonly Shard[]> {
+  /** Shards of a cluster to which tables are being moved, or were at the time `at`. */
+  async listReceiving(sql: Sql, cluster: ClusterId, at: Date | null = null): Promise<readonly Shard[]> {
     const targets = await sql.rows(
-      'SELECT dest_shard FROM table_move_jobs WHERE when_ended IS NULL',
-      [],
+      'SELECT dest_shard FROM table_move_jobs WHERE when_ended IS NULL OR ? BETWEEN when_started AND when_ended',
+      [at],
       (row) => numberOf(row, 'dest_shard'),
     );
     return (await this.list(sql, cluster)).filter(({ id }) => targets.includes(id));

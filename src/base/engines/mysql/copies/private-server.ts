@@ -1,3 +1,4 @@
+import { access } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MysqlInstanceSpec } from '../spec.ts';
@@ -17,6 +18,7 @@ import { withLocalMysql } from '../session/local-session.ts';
 import { mysqlOptionFile, type MysqlOptions, optionLines } from '../options.ts';
 import { serverErrorNumber } from '../session/session.ts';
 import { reportingFileWork, whileWorking } from '../../../system/file-work.ts';
+import { hasCode } from '../../../core/errors/has-code.ts';
 
 export interface PrivateServer {
   readonly spec: MysqlInstanceSpec;
@@ -65,6 +67,7 @@ const temporaryOptions: MysqlOptions = {
 };
 
 const pollMs = 50;
+const removalPollMs = 1000;
 /** A recovery may take hours, but it reads its log and pages all the time. */
 const defaultStalledMs = 600_000;
 /** In ms without progress; an orderly shutdown writes the whole buffer pool. */
@@ -88,6 +91,12 @@ export async function withPrivateServer<T>(
   const { file, args } = installation.command('mysqld', [mark]);
   const command = { file, args, env: { ...cleanEnvironment } };
   const process = await EngineProcess.launch({ command, user, cwd: layout.data, logFile: layout.errorLog });
+  // Its node may be deleted or rebuilt meanwhile. Without its files the server would spin, and not even shut down.
+  const watch = setInterval(() => {
+    access(files.options).catch((error: unknown) => {
+      if (hasCode(error, 'ENOENT')) process.kill();
+    });
+  }, removalPollMs);
   try {
     if (server.isPatient) lowerPriority(process.pid);
     const watched = { identity: process.identity, logFile: layout.errorLog, signal };
@@ -102,6 +111,7 @@ export async function withPrivateServer<T>(
       `it did not end in order (${exit === 'late' ? 'no progress for ten minutes' : exit.reason})`,
     );
   } finally {
+    clearInterval(watch);
     process.kill();
     await process.exited;
     await removeFiles([files.options, files.statements]);

@@ -194,7 +194,15 @@ async function prepareRestore(context: Context, paras: ClusterRestoreParas): Pro
 async function lastingShards({ services, signal }: Context, oldest: Backup): Promise<number> {
   const { database, shards } = services.catalog;
   const now = await database.read((sql) => shards.listFull(sql, oldest.clusterId), signal);
-  return now.filter(({ id }) => oldest.images.some(({ shardId }) => shardId === id)).length;
+  // A backup during a split has the new shard before applications use it.
+  const receiving = await database.read(
+    (sql) => shards.listReceiving(sql, oldest.clusterId, oldest.takenAt),
+    signal,
+  );
+  return now.filter(
+    ({ id }) =>
+      receiving.every((one) => one.id !== id) && oldest.images.some(({ shardId }) => shardId === id),
+  ).length;
 }
 
 async function requireNoTables(
