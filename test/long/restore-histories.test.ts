@@ -108,6 +108,14 @@ async function untilCutover(job: number): Promise<void> {
   }, waitMs);
 }
 
+async function waitingSplit(cluster: string): Promise<number> {
+  const [first = ''] = await shardsOf(cluster);
+  const paras = { cluster_id: cluster, shard_id: first, table_list: 'postgres.public.t', cutover: 'manual' };
+  const split = await installation.submit('split_shard', paras);
+  await untilCutover(split);
+  return split;
+}
+
 async function cutOver(cluster: string, job: number): Promise<void> {
   const paras = { cluster_id: cluster, move_id: String(job), cutover: 'automatic' };
   await installation.emit({ version: '1.0', job_type: 'set_cutover', paras });
@@ -309,16 +317,8 @@ test.each(['first', 'later'])(
   'a %s backup runs during a split, and restores the times before and after its cutover',
   async (which) => {
     const cluster = await filledCluster(1);
-    const [first = ''] = await shardsOf(cluster);
     if (which === 'later') await backUp(cluster);
-    const paras = {
-      cluster_id: cluster,
-      shard_id: first,
-      table_list: 'postgres.public.t',
-      cutover: 'manual',
-    };
-    const split = await installation.submit('split_shard', paras);
-    await untilCutover(split);
+    const split = await waitingSplit(cluster);
     await backUp(cluster);
     const before = await write(cluster);
     await cutOver(cluster, split);
@@ -330,14 +330,7 @@ test.each(['first', 'later'])(
 
 test('a backup during a split survives the undo of the split', async () => {
   const cluster = await filledCluster(1);
-  const [first = ''] = await shardsOf(cluster);
-  const split = await installation.submit('split_shard', {
-    cluster_id: cluster,
-    shard_id: first,
-    table_list: 'postgres.public.u',
-    cutover: 'manual',
-  });
-  await untilCutover(split);
+  const split = await waitingSplit(cluster);
   const backup = await installation.submit('manual_backup_cluster', { cluster_id: cluster, urgent: '1' });
   await eventually(async () => {
     expect((await installation.client.job(backup)).steps).toHaveLength(4);

@@ -21,7 +21,6 @@ const makingMs = 180_000;
 const dayMs = 86_400_000;
 /** Each version of an engine has its own template. One that is deleted is made again when it is needed. */
 const keptMs = 30 * dayMs;
-const lockEnding = '.lock';
 
 /** Creates each template only once, also if several calls or processes need it at the same time. */
 export class TemplateStore {
@@ -65,7 +64,7 @@ export class TemplateStore {
 
   async #locked(parent: string, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
     await mkdir(this.#root, { recursive: true });
-    const lock = await lockFile(`${parent}${lockEnding}`, signal);
+    const lock = await lockFile(`${parent}.lock`, signal);
     try {
       await work();
     } finally {
@@ -74,9 +73,9 @@ export class TemplateStore {
   }
 
   async #removeUnused(signal: AbortSignal): Promise<void> {
-    for (const name of (await readdir(this.#root)).filter((one) => one.endsWith(lockEnding))) {
-      const parent = join(this.#root, name.slice(0, -lockEnding.length));
-      if ((await unusedMs(parent)) < keptMs) continue;
+    for (const entry of await readdir(this.#root, { withFileTypes: true })) {
+      const parent = join(this.#root, entry.name);
+      if (!entry.isDirectory() || (await unusedMs(parent)) < keptMs) continue;
       await this.#locked(parent, signal, async () => {
         if ((await unusedMs(parent)) < keptMs) return;
         // After a crash, nobody must take the rest for a complete template.

@@ -135,10 +135,13 @@ export class MysqlCopies implements DataCopies {
       statements: [],
       login: this.#management,
     };
-    // The sockets may be outside of the node's directories, and would outlast its deletion.
-    const gtids = await withPrivateServer(server, signal, executedGtids).finally(() =>
-      removeTree(layout.sockets),
-    );
+    let gtids: string;
+    try {
+      gtids = await withPrivateServer(server, signal, executedGtids);
+    } finally {
+      // They may be outside of the node's directories, and would outlast its deletion.
+      await removeTree(layout.sockets);
+    }
     const { version } = server.installation;
     const facts = { ...taken, id: randomUUID(), version, gtids };
     await replaceFile(this.#factsFile, JSON.stringify({ ...facts, boot: await bootId() }));
