@@ -36,8 +36,8 @@ const defaultAgents = 300;
 const quickAgents = 50;
 const windowSeconds = 120;
 const quickWindowSeconds = 5;
-/** In seconds; until the manager has found the backups, and has begun their archives. */
-const settleSeconds = 100;
+/** In seconds; until the manager has found the backups. The first checks of their archives get the same time again. */
+const settleSeconds = 75;
 const quickSettleSeconds = 3;
 const settleDeadlineMs = 180_000;
 const exits = 5;
@@ -116,7 +116,9 @@ export async function benchScale(options: BenchOptions): Promise<Result> {
 async function observe(subjects: Subjects, { quick }: BenchOptions): Promise<Omit<Findings, 'firstRound'>> {
   const { home, layout } = subjects;
   const seconds = quick ? quickWindowSeconds : windowSeconds;
-  await sleep((quick ? quickSettleSeconds : settleSeconds) * 1000);
+  const settleMs = (quick ? quickSettleSeconds : settleSeconds) * 1000;
+  await sleep(settleMs);
+  await untilInTime(subjects.url, performance.now() + settleMs);
   await onMetadata(home, (session) => makeBackupsDue(session, layout.clusters, seconds));
   const steady = await measure(subjects, () => sleep(seconds * 1000));
   const backups = await onMetadata(home, countBackups);
@@ -206,9 +208,13 @@ async function settle({ simulator, layout, url }: Subjects): Promise<number> {
   }
   // New objects are found within five seconds.
   await sleep(5000);
+  await untilInTime(url, deadline);
+  return rounded((performance.now() - start) / 1000, 1);
+}
+
+async function untilInTime(url: string, deadline: number): Promise<void> {
   while ((await readWatchFigures(url)).overdue > 0 && performance.now() < deadline)
     await sleep(overdueSampleMs);
-  return rounded((performance.now() - start) / 1000, 1);
 }
 
 async function read({ home, url, manager, metadata, simulator }: Subjects): Promise<Reading> {

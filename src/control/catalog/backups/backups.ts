@@ -1,4 +1,5 @@
 import Type, { type Static } from 'typebox';
+import { Compile } from 'typebox/compile';
 import Value from 'typebox/value';
 import { BackupImage, shardImages } from '../../../base/core/backups/description.ts';
 import type { BackupSeries } from '../../../base/core/backups/folders.ts';
@@ -52,8 +53,10 @@ const parseBackup = (row: SqlRow): Backup => ({
   trial: parseTrial(row),
 });
 
+const imageList = Compile(Type.Array(BackupImage));
+
 function imagesOf(row: SqlRow): readonly BackupImage[] {
-  return Value.Parse(Type.Array(BackupImage), JSON.parse(textOf(row, 'images')));
+  return imageList.Parse(JSON.parse(textOf(row, 'images')));
 }
 
 /** The last backup job of each cluster. Jobs from before the newest backups of all clusters are not read: there are many. */
@@ -140,6 +143,18 @@ export class Backups {
     );
   }
 
+  /** Backups of the clusters with this name, also imported ones, newest first. */
+  named(sql: Sql, clusterName: string): Promise<readonly Backup[]> {
+    return sql.rows(`${select} WHERE cluster_name = ? ORDER BY taken_at DESC`, [clusterName], parseBackup);
+  }
+
+  /** The times of the test restores that have failed. */
+  failedTrials(sql: Sql): Promise<readonly Date[]> {
+    return sql.rows("SELECT tried_at FROM kluster_backups WHERE trial ->> '$.error' <> ''", [], (row) =>
+      dateOf(row, 'tried_at'),
+    );
+  }
+
   /** Names of the clusters with a backup in this storage. */
   clustersIn(sql: Sql, storage: string): Promise<readonly string[]> {
     return sql.rows(
@@ -216,10 +231,13 @@ export class Backups {
       [],
       (row) => textOf(row, 'id'),
     );
-    const recorded = (await this.list(sql)).flatMap(({ images }) =>
-      images.filter(({ shardId }) => shardId === 0),
+    const recorded = await sql.rows(
+      `SELECT DISTINCT one.image FROM kluster_backups, JSON_TABLE(images, '$[*]' COLUMNS (
+         shard BIGINT PATH '$.shardId', image VARCHAR(255) PATH '$.image')) AS one WHERE one.shard = 0`,
+      [],
+      (row) => textOf(row, 'image'),
     );
-    return [...new Set([...chosen, ...recorded.map(({ image }) => image)])];
+    return [...new Set([...chosen, ...recorded])];
   }
 
   /** Ids of the clusters whose backups a job is restoring or will restore. */

@@ -57,7 +57,7 @@ export class ArchiveWatch {
     this.#states = options.archives;
     this.#loop = new WatchLoop(options, {
       subject: 'archives of binary logs',
-      limits: { routine: 8, urgent: 8 },
+      limits: { routine: 16, urgent: 8 },
       refreshMs,
       refresh: (signal) => this.#refresh(signal),
       check: (key, { signal }) => this.#check(key, signal),

@@ -46,8 +46,6 @@ export async function sharedSince(
     return null;
   }
   // A test may have failed because of the image, or of a log after it.
-  const failures = (await database.read((sql) => backups.list(sql), signal)).flatMap(({ trial }) =>
-    trial === null || trial.error === '' ? [] : [trial.at.getTime()],
-  );
-  return new Date(Math.max(Date.now() - sharedMs, ...failures)).toISOString();
+  const failures = await database.read((sql) => backups.failedTrials(sql), signal);
+  return new Date(Math.max(Date.now() - sharedMs, ...failures.map((at) => at.getTime()))).toISOString();
 }

@@ -139,11 +139,13 @@ export function storeMetadata(
  */
 async function neededImages({ services, signal }: Context, clusterName: string): Promise<readonly string[]> {
   const { database, backups } = services.catalog;
-  const { known, restored } = await database.read(
-    async (sql) => ({ known: await backups.list(sql), restored: await backups.beingRestored(sql) }),
+  const { own, restored } = await database.read(
+    async (sql) => ({
+      own: await backups.named(sql, clusterName),
+      restored: await backups.beingRestored(sql),
+    }),
     signal,
   );
-  const own = known.filter((backup) => backup.clusterName === clusterName);
   const tried = own.find(({ trial }) => trial?.error === '');
   const needed = own.filter((backup) => backup === tried || restored.has(backup.clusterId));
   return needed.flatMap(({ images }) => images.map(({ image }) => image));
