@@ -26,7 +26,7 @@ const idleMs = 5000;
  * Pause after a check, as a multiple of its duration, up to `idleMs`. Large or busy installations are checked less
  * often.
  */
-const pausePerCheck = 10;
+const pausePerCheck = 5;
 const deadlineMs = 10_000;
 /** In ms; without a new cluster. Between snapshots the events are enough. */
 const snapshotMs = 3_600_000;
