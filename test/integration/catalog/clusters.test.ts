@@ -295,9 +295,17 @@ describe('nodes', () => {
     expect(await database.read((sql) => catalog.shards.highestNumber(sql, cluster.id))).toBe(2);
   });
 
-  it('get no number of a deleted shard that a backup still has', async () => {
-    const image = { shardId: 7, name: 'shard_7', folder: 'f', image: 'i', bytes: 1, newBytes: 1 };
-    const backup: Backup = {
+  function backupOfShop(): Backup {
+    const image = {
+      shardId: 7,
+      name: 'shard_7',
+      folder: 'f',
+      image: 'i',
+      bytes: 1,
+      newBytes: 1,
+      takenAt: new Date().toISOString(),
+    };
+    return {
       job: jobId(1),
       clusterId: cluster.id,
       clusterName: 'shop',
@@ -307,9 +315,29 @@ describe('nodes', () => {
       importedId: null,
       storage: 'place',
       takenAt: new Date(),
-      images: [{ ...image, takenAt: new Date().toISOString() }],
+      images: [image, { ...image, shardId: 0, name: 'metadata', image: 'm' }],
       trial: null,
     };
+  }
+
+  it('have backups that are found by name, by metadata image and by failed test', async () => {
+    const { backups } = catalog;
+    const shop = backupOfShop();
+    const other = { ...shop, job: jobId(2), clusterName: 'other' };
+    await database.write(async (sql) => {
+      for (const backup of [shop, other]) await backups.insert(sql, backup);
+      expect(await backups.named(sql, 'shop')).toEqual([shop]);
+      expect(await backups.metadataImages(sql)).toEqual(['m']);
+      await backups.setTrial(sql, shop, { error: '', seconds: 1 });
+      expect(await backups.failedTrials(sql)).toEqual([]);
+      await backups.setTrial(sql, other, { error: 'damaged', seconds: 1 });
+      expect(await backups.failedTrials(sql)).toEqual([expect.any(Date)]);
+      for (const backup of [shop, other]) await backups.remove(sql, backup);
+    });
+  });
+
+  it('get no number of a deleted shard that a backup still has', async () => {
+    const backup = backupOfShop();
     await database.write((sql) => catalog.backups.insert(sql, backup));
     expect(await database.read((sql) => catalog.shards.highestNumber(sql, cluster.id))).toBe(7);
     await database.write((sql) => catalog.backups.remove(sql, backup));
