@@ -18,7 +18,7 @@ const ofVictim = [computer, '127.0.24.152', '127.0.24.153'];
 const ofOthers = ['127.0.24.154', '127.0.24.155'];
 const addresses = { manager: '127.0.24.150', machines: [...ofVictim, ...ofOthers] };
 const layout = { comps: '2', dbcfg: '1', storage_iplists: ofOthers, computer_iplists: ofOthers };
-const usual = { clusters: 10, sessions: 200, flooders: 100, seconds: 30, rounds: 5 };
+const usual = { clusters: 10, sessions: 200, flooders: 20, seconds: 30, rounds: 5 };
 const quick = { clusters: 2, sessions: 10, flooders: 4, seconds: 3, rounds: 1 };
 
 type Size = typeof usual;

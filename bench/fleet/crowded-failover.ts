@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
+import { readProcess } from '../backup/processes.ts';
 import type { BenchCluster } from '../failover/bench-cluster.ts';
 import { ComputeTarget } from '../failover/targets.ts';
 import { Writer } from '../failover/writer.ts';
@@ -63,7 +64,10 @@ export async function inCrowd(
     return count;
   };
   for (const session of flooders) {
-    const { rows } = await session.query<{ pid: number }>('SELECT pg_backend_pid() AS pid');
+    // The first lock needs a login, which would take the whole limit for a long time.
+    const { rows } = await session.query<{ pid: number }>(
+      'SELECT pg_backend_pid() AS pid, pg_advisory_xact_lock(0)',
+    );
     gather(
       'flood',
       rows.map(({ pid }) => pid),
@@ -71,9 +75,12 @@ export async function inCrowd(
   }
   const known = new Set(agents.flatMap(childrenOf));
   const gatherBackups = async (): Promise<void> => {
-    const started = agents.flatMap(childrenOf).filter((pid) => !known.has(pid));
-    for (const pid of started) known.add(pid);
-    gather('backups', started);
+    for (const pid of agents.flatMap(childrenOf).filter((child) => !known.has(child))) {
+      // An agent stands still until its child has become another program.
+      if (!/image-process-main|mysqld/.test(await readProcess(pid, 'cmdline'))) continue;
+      known.add(pid);
+      gather('backups', [pid]);
+    }
     await sleep(gatherMs);
   };
   const began = performance.now();
@@ -95,7 +102,7 @@ export async function inCrowd(
 }
 
 /** One cgroup for each. In a single one the flood gets nearly nothing, and the servers miss their heartbeats. */
-export const coresOf = { servers: 0.4, backups: 0.15, flood: 0.1 };
+export const coresOf = { servers: 0.5, backups: 0.15, flood: 0.1 };
 
 const childrenOf = (pid: number): readonly number[] =>
   (readFileSync(`/proc/${String(pid)}/task/${String(pid)}/children`, 'utf8').match(/\d+/g) ?? []).map(Number);
