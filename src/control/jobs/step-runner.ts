@@ -206,6 +206,8 @@ export class StepRunner<Services> {
 
   async #failed(path: string, error: unknown): Promise<void> {
     this.#throwInterruption(error);
+    // It has only waited for a switchover, so there is nothing to undo.
+    if (this.#job.state.step(path).state === 'waiting') return;
     this.#job.state.stepFailed(path, this.#job.mask(errorText(error)));
     await this.#job.recorder.save();
   }

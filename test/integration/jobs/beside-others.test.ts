@@ -243,3 +243,25 @@ it('a difference of rows ends a move, also if a repair has run before it was fou
   gate.open();
   expect(await jobs.ended(id)).toMatchObject({ error: { kind: 'moved_rows_differ' } });
 });
+
+it('a step that is cancelled while it waits for a switchover is not undone', async () => {
+  const [first, switching] = [new Gate(), new Gate()];
+  const jobs = await start([
+    parallel('nodes', 'all', [
+      besideSwitchovers(gated('copy')),
+      serial('other', 'all', [gated('first', first), step('second')]),
+    ]),
+    gated('manual_switch', switching),
+  ]);
+  const id = await jobs.submit('nodes', cluster);
+  await Promise.all([first.reached, jobs.hasRun('copy')]);
+  await jobs.submit('manual_switch', cluster);
+  first.open();
+  await expect
+    .poll(async () => (await jobs.engine.get(id))?.notes.join(), soon)
+    .toContain('waiting for the end');
+  await jobs.engine.cancel(id);
+  switching.open();
+  await jobs.ended(id);
+  expect(jobs.log.filter((line) => line.endsWith('second'))).toEqual([]);
+});

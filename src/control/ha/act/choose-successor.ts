@@ -1,5 +1,6 @@
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { GtidSet } from '../../../base/core/gtid-set.ts';
+import type { JobId } from '../../../base/core/ids.ts';
 import { colonAddress, sameAddress, type HaMode, type StorageNode } from '../../../base/core/model.ts';
 import { isSameSeries } from '../../../base/core/versions/mysql-versions.ts';
 import { compareVersions } from '../../../base/core/versions/version-order.ts';
@@ -17,6 +18,8 @@ export interface Candidates {
   isOnline(node: StorageNode): boolean;
   /** Its version of MySQL; undefined if it is unknown. */
   versionOf?(node: StorageNode): string | undefined;
+  /** The job that waits to rebuild or delete the node. */
+  removerOf?(node: StorageNode): JobId | undefined;
 }
 
 const refusal = (code: number, message: string): KlusterError =>
@@ -88,7 +91,10 @@ function reasons(candidates: Candidates): string {
 }
 
 /** Why a node cannot become the primary, as the end of a sentence; null if it can. */
-function whyUnfit({ haMode, primary }: Candidates, { answer, failure }: NodeCheck): string | null {
+function whyUnfit(candidates: Candidates, { node, answer, failure }: NodeCheck): string | null {
+  const { haMode, primary } = candidates;
+  const remover = candidates.removerOf?.(node);
+  if (remover !== undefined) return `will be rebuilt or deleted by job ${String(remover)}`;
   if (answer === null) return `does not answer (${failure ?? 'no reason known'})`;
   return haMode === 'mgr' ? whyNotInGroup(answer) : whyNotInSync(answer, primary.node);
 }

@@ -6,6 +6,7 @@ import type { Services } from '../../jobs/services.ts';
 import { chooseTarget, readRequest, requireRequest } from './request.ts';
 import { manualSwitchParas, manualSwitchPrepared } from './parameters.ts';
 import { manualSwitchPlan, switchSteps } from './plan.ts';
+import { removalsBefore } from '../../catalog/waiting-removals.ts';
 
 /** Moves the primary of a shard to another node while both work. Writes pause for a short time. */
 export const manualSwitch = defineMission<Services>()({
@@ -24,8 +25,10 @@ export const manualSwitch = defineMission<Services>()({
       ? { admitted: true, locks: [`cluster:${String(request.cluster.id)}`] }
       : { admitted: false, violations: request };
   },
-  async prepare({ services, signal }, paras) {
-    return chooseTarget(services, await requireRequest(services, paras, signal), signal);
+  async prepare({ services, signal, jobId }, paras) {
+    // This job has passed them. Their nodes may have wrong data, and a primary cannot be removed.
+    const removals = await services.catalog.database.read((sql) => removalsBefore(sql, jobId), signal);
+    return chooseTarget(services, await requireRequest(services, paras, signal), signal, removals);
   },
   plan: (_, prepared) => manualSwitchPlan(prepared),
   attachment,

@@ -2,11 +2,13 @@ import { KlusterError, type Violation } from '../../../base/core/errors/kluster-
 import { clusterId, metadataClusterId, metadataShardId, shardId } from '../../../base/core/ids.ts';
 import {
   isInUse,
+  sameAddress,
   underscoreAddress,
   type Cluster,
   type Shard,
   type StorageNode,
 } from '../../../base/core/model.ts';
+import type { Removal } from '../../catalog/waiting-removals.ts';
 import { chooseSuccessor } from '../../ha/act/choose-successor.ts';
 import { readShardContext } from '../../ha/act/shard-context.ts';
 import { observeNode } from '../../ha/observe/observe-node.ts';
@@ -117,6 +119,7 @@ export async function chooseTarget(
   services: Services,
   { shard, cluster, master, assigned }: SwitchRequest,
   signal: AbortSignal,
+  removals: readonly Removal[] = [],
 ): Promise<ManualSwitchPrepared> {
   if (master.status === 'creating')
     throw new KlusterError(
@@ -139,6 +142,7 @@ export async function chooseTarget(
       others,
       isOnline: ({ hostaddr }) => services.liveness.isOnline(hostaddr),
       versionOf: (node) => services.liveness.instance(node)?.engineVersion,
+      removerOf: (node) => removals.find((removal) => sameAddress(removal, node))?.job,
     },
     assigned,
   );
