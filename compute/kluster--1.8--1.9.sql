@@ -103,3 +103,10 @@ CREATE FUNCTION kluster.orphans(table_name regclass) RETURNS TABLE (constraint_n
 CREATE FUNCTION kluster.pg_export_snapshot() RETURNS text
 	AS 'MODULE_PATHNAME', 'kluster_export_snapshot' LANGUAGE C STRICT VOLATILE;
 ALTER FUNCTION pg_catalog.pg_export_snapshot() SUPPORT kluster.cluster_support;
+
+-- src/definitions/log/ddl_compaction.h
+CREATE FUNCTION kluster.begin_trial(topology text) RETURNS void
+	AS 'MODULE_PATHNAME', 'kluster_begin_trial' LANGUAGE C STRICT VOLATILE;
+CREATE FUNCTION kluster.try_item(role text, shard integer, source text) RETURNS void
+	AS 'MODULE_PATHNAME', 'kluster_try_item' LANGUAGE C STRICT VOLATILE;
+REVOKE ALL ON FUNCTION kluster.begin_trial, kluster.try_item FROM PUBLIC;

@@ -50,6 +50,7 @@
 #include "definitions/roles/own_tables.h"
 #include "definitions/sequences/sequence_block.h"
 #include "definitions/sequences/sequence_session.h"
+#include "definitions/sequences/sequence_store.h"
 #include "definitions/sequences/sequence_support.h"
 #include "definitions/statements/ddl_dependencies.h"
 #include "definitions/statements/ddl_hook.h"
@@ -538,7 +539,10 @@ access_object(ObjectAccessType access, Oid class, Oid object, int column, void *
 	if (access == OAT_POST_CREATE || access == OAT_POST_ALTER)
 		kluster_note_dependent(class, object, column);
 	if (access == OAT_DROP && class == RelationRelationId && column == 0)
+	{
 		kluster_note_dropped_view(object);
+		kluster_forget_dropped_sequence(object);
+	}
 	if (access == OAT_POST_CREATE && class == ProcedureRelationId)
 		kluster_invalidate_indexes_with(object);
 	if (access == OAT_FUNCTION_EXECUTE)

@@ -149,4 +149,6 @@ export function parsePaths(body: unknown): readonly string[] {
   return paths;
 }
 
+export const TrialBody = Type.Object({ sealed: Type.String() });
+
 export const DefinitionsBody = Type.Object({ application: Type.String({ minLength: 1, maxLength: 63 }) });

@@ -1,16 +1,19 @@
+import { promisify } from 'node:util';
+import { gunzip } from 'node:zlib';
 import { machine } from 'node:os';
 import type { FastifyInstance } from 'fastify';
 import type { AgentDescription, InstanceSpec, MachineStats } from '../base/core/agent-protocol.ts';
-import { snapshotDeadlineMs } from '../base/core/definition-snapshot.ts';
+import { snapshotDeadlineMs, SnapshotTrial } from '../base/core/definition-snapshot.ts';
 import { KlusterError, errorText } from '../base/core/errors/kluster-error.ts';
 import { instanceId, type InstanceId } from '../base/core/ids.ts';
 import { instanceSize } from '../base/engines/instance-spec.ts';
 import { readPart } from '../base/system/plain-file.ts';
-import { seal } from '../base/core/trust/seal.ts';
+import { seal, unseal } from '../base/core/trust/seal.ts';
 import {
   AccountsBody,
   CpuLimitRequest,
   DefinitionsBody,
+  TrialBody,
   FormerSettingBody,
   HeldBody,
   MoveBody,
@@ -198,5 +201,17 @@ export function addRoutes(server: FastifyInstance, options: RouteOptions): void 
       AbortSignal.timeout(snapshotDeadlineMs),
     );
     return { sealed: seal(options.secret, 'definitions', JSON.stringify(snapshot)) };
+  });
+  const bodyLimit = 16 * 1024 * 1024;
+  server.post<WithId>('/v1/instances/:id/snapshot-trial', { bodyLimit }, async ({ params, body }) => {
+    const load = capabilityOf(options.instances.find(idOf(params)).engine, 'trySnapshot');
+    const packed = unseal(options.secret, 'definitions', parseBody(TrialBody, body).sealed);
+    const text = String(await promisify(gunzip)(Buffer.from(packed, 'base64')));
+    return {
+      failure: await load(
+        parseBody(SnapshotTrial, JSON.parse(text)),
+        AbortSignal.timeout(snapshotDeadlineMs),
+      ),
+    };
   });
 }

@@ -169,7 +169,8 @@ version_differs(uint64 seen)
 static bool
 is_loaded(uint64 unused)
 {
-	return pg_atomic_read_u32(&shared->loaded) != 0;
+	/* Single-user mode has no workers. */
+	return pg_atomic_read_u32(&shared->loaded) != 0 || !IsUnderPostmaster;
 }
 
 bool

@@ -35,7 +35,7 @@ const words = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/));
 
 const ofConfiguration =
   words(`bind port agentPort hostaddr metadataPort storagePorts computerPorts auth tokens name localUsers tls
-  certificate names failover fastPerHour cautiousSeconds retention jobDays decisionDays eventDays alarmDays auditDays indexUpkeep mysqlDirectory postgresDirectory`);
+  certificate names failover fastPerHour cautiousSeconds retention jobDays decisionDays definitionDays eventDays alarmDays auditDays indexUpkeep mysqlDirectory postgresDirectory`);
 
 const ofRecord =
   words(`instanceId spec engine version hostaddr port datadir logdir walLogDir labels cluster shard role profile

@@ -1,3 +1,5 @@
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
 import Value from 'typebox/value';
 import type { IncomingMessage } from 'node:http';
 import { buffer, text } from 'node:stream/consumers';
@@ -26,7 +28,7 @@ import type {
   StopRequest,
   Strays,
 } from '../core/agent-protocol.ts';
-import { DefinitionSnapshot, snapshotDeadlineMs } from '../core/definition-snapshot.ts';
+import { DefinitionSnapshot, snapshotDeadlineMs, type SnapshotTrial } from '../core/definition-snapshot.ts';
 import { errorText, KlusterError } from '../core/errors/kluster-error.ts';
 import type { InstanceId } from '../core/ids.ts';
 import type { Json, JsonObject } from '../core/json.ts';
@@ -296,6 +298,17 @@ export class AgentClient {
       options,
     );
     return Value.Parse(DefinitionSnapshot, JSON.parse(this.unseal('definitions', sealed)));
+  }
+
+  /** @returns why the snapshot does not load into an empty server; null if it does */
+  async trySnapshot(id: InstanceId, trial: SnapshotTrial, options?: CallOptions): Promise<string | null> {
+    const packed = await promisify(gzip)(JSON.stringify(trial));
+    const body = { sealed: this.seal('definitions', packed.toString('base64')) };
+    const { failure } = await this.#call<{ failure: string | null }>(
+      { method: 'POST', path: instancePath(id, '/snapshot-trial'), body, deadlineMs: snapshotDeadlineMs },
+      options,
+    );
+    return failure;
   }
 
   /** Lets a pooler replace its connections to the compute node. */

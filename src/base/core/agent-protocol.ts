@@ -17,6 +17,7 @@ import type { Json, JsonObject } from './json.ts';
  *   POST   /v1/instances/:id/stop              StopRequest → InstanceView, stopped
  *   POST   /v1/instances/:id/restart           RestartRequest → InstanceView, ready
  *   POST   /v1/instances/:id/definitions       {application} → {sealed}: a DefinitionSnapshot of a compute node
+ *   POST   /v1/instances/:id/snapshot-trial    {sealed}: a SnapshotTrial, with gzip and base64 → {failure: string | null}
  *   POST   /v1/instances/:id/remake            RemakeRequest → InstanceView: all data removed, made again from the template
  *   PUT    /v1/instances/:id/version           { version } → InstanceView: a stopped instance opens its data with it from now on
  *   POST   /v1/instances/:id/save-transactions SaveTransactionsRequest → SavedTransactions

@@ -21,3 +21,17 @@ export type DefinitionSnapshot = Static<typeof DefinitionSnapshot>;
 
 /** In ms. */
 export const snapshotDeadlineMs = 600_000;
+
+export const SnapshotTrial = Type.Object({
+  parts: DefinitionSnapshot.properties.parts,
+  postgresMajor: Type.Integer(),
+  /** JSON, without the metadata server. The shards have the rows of materialized views. */
+  topology: Type.String(),
+});
+export type SnapshotTrial = Static<typeof SnapshotTrial>;
+
+/** Notes of the item that compares a database with its source. The second tells that the source was changed by hand. */
+export const proofNotes = { plain: 'proof:1;', byHand: 'proof:2;' } as const;
+
+export const hasNote = ({ source }: SnapshotItem, note: string): boolean =>
+  source.slice(0, source.indexOf('*/')).includes(note);

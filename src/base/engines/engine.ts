@@ -4,7 +4,7 @@ import type {
   SavedTransactions,
   SaveTransactionsRequest,
 } from '../core/agent-protocol.ts';
-import type { DefinitionSnapshot } from '../core/definition-snapshot.ts';
+import type { DefinitionSnapshot, SnapshotTrial } from '../core/definition-snapshot.ts';
 import type { ErrorName } from '../core/errors/catalogue.ts';
 import type { MysqlFigure, PostgresFigure } from '../core/figures.ts';
 import type { Metric } from '../core/metrics.ts';
@@ -261,6 +261,8 @@ export interface EngineCapabilities {
   readonly useSize?: (signal: AbortSignal) => Promise<void>;
   /** For a compute node. `application`: the manager's role for applications. */
   readonly snapshotDefinitions?: (application: string, signal: AbortSignal) => Promise<DefinitionSnapshot>;
+  /** Loads a snapshot into an empty server beside the compute node. Returns why it does not load, or null. */
+  readonly trySnapshot?: (trial: SnapshotTrial, signal: AbortSignal) => Promise<string | null>;
   /** Missing if the engine has no metrics. */
   readonly exporter?: EngineExporter;
 }

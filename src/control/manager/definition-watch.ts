@@ -5,16 +5,21 @@ import {
   recordDifference,
   type DefinitionState,
 } from '../catalog/logs/definition-states.ts';
-import { errorText } from '../../base/core/errors/kluster-error.ts';
+import { KlusterError, errorText } from '../../base/core/errors/kluster-error.ts';
 import { groupBy } from '../../base/core/group-by.ts';
 import type { ClusterId } from '../../base/core/ids.ts';
 import { doubledDelayMs } from '../../base/core/timing.ts';
+import { fallbackMs } from '../../base/system/periodic.ts';
 import { compareDefinitions, definedNodes } from '../ha/observe/compare-definitions.ts';
 import type { NextCheck } from '../ha/watch/check-queue.ts';
 import { spread, WatchLoop, type CheckContext, type WatchContext } from '../ha/watch/watch-loop.ts';
 import { ownJob } from '../jobs/directory.ts';
 import type { Services } from '../jobs/services.ts';
-import { entriesWorthSnapshot, storeSnapshotOf } from '../missions/clusters/refresh-snapshot.ts';
+import {
+  storeSnapshotAlone,
+  entriesWorthSnapshot,
+  storeSnapshotOf,
+} from '../missions/clusters/refresh-snapshot.ts';
 
 const refreshMs = 3000;
 /** In ms. A look asks no server unless something is due. */
@@ -37,6 +42,8 @@ interface Watched {
     readonly faults: string;
   };
   snapshotAt: number;
+  /** Since when DDL has disturbed every comparison or snapshot; null: not the last one. */
+  disturbedAt: number | null;
   /** Since the cluster was last in order. */
   rebuilds: { readonly count: number; readonly nextAt: number };
 }
@@ -48,9 +55,10 @@ const faultsOf = (states: readonly DefinitionState[]): string =>
     .flatMap(({ stoppedAt, localChanges }) => (stoppedAt + localChanges > 0 ? [stoppedAt, localChanges] : []))
     .join();
 
-function isDue({ states, compared }: Watched): boolean {
+function isDue({ states, compared }: Watched, snapshotMs: number): boolean {
   const pastMs = performance.now() - compared.at;
   if (faultsOf(states) !== compared.faults && faultsOf(states) !== '') return true;
+  if (pastMs > snapshotMs && appliedBy(states) !== compared.applied) return true;
   if (pastMs * timeShare < compared.tookMs) return false;
   // The alarm must last until it is stored and sent.
   if (states.some(({ difference }) => difference !== null)) return pastMs > lookMs / 2;
@@ -62,8 +70,11 @@ export class DefinitionWatch {
   readonly #services: Services;
   readonly #loop: WatchLoop<ClusterId>;
   readonly #clusters = new Map<ClusterId, Watched>();
+  readonly #snapshotMs: number;
 
-  constructor(context: WatchContext, services: Services) {
+  /** @param snapshotMs after this time, DDL gets a snapshot whatever it costs */
+  constructor(context: WatchContext, services: Services, snapshotMs: number) {
+    this.#snapshotMs = snapshotMs;
     this.#services = services;
     this.#loop = new WatchLoop(context, {
       subject: 'definitions of clusters',
@@ -76,7 +87,7 @@ export class DefinitionWatch {
           { cluster, reason: errorText(error) },
           'the definitions are checked again later',
         );
-        return spread(afterDdlMs);
+        return spread(Math.min(afterDdlMs, snapshotMs));
       },
     });
   }
@@ -104,6 +115,7 @@ export class DefinitionWatch {
         hasJob,
         compared: { at, tookMs: 0, applied: 0, faults: '' },
         snapshotAt: at,
+        disturbedAt: null,
         rebuilds: { count: 0, nextAt: 0 },
       };
       const isNews = faultsOf(states) !== faultsOf(watched.states) || hasJob !== watched.hasJob;
@@ -122,8 +134,25 @@ export class DefinitionWatch {
         await topologies.recordSilent(sql, state.id);
         await recordDifference(sql, state, `it cannot apply DDL statement ${String(state.stoppedAt)}`);
       }, check.signal);
-    if (!watched.hasJob && isDue(watched)) await this.#examine(id, watched, check);
-    return spread(lookMs);
+    if (!watched.hasJob && isDue(watched, this.#snapshotMs)) await this.#examineAmidDdl(id, watched, check);
+    // DDL rings no bell.
+    if (this.#snapshotMs < fallbackMs) this.#loop.refreshAgain();
+    return spread(Math.min(lookMs, this.#snapshotMs / 2));
+  }
+
+  /** DDL that never pauses must wait now and then, or its log could not be compacted. */
+  async #examineAmidDdl(id: ClusterId, watched: Watched, check: CheckContext): Promise<void> {
+    try {
+      await this.#examine(id, watched, check);
+      watched.disturbedAt = null;
+    } catch (error) {
+      if (!(error instanceof KlusterError) || error.kind !== 'cluster_has_definitions') throw error;
+      watched.disturbedAt ??= performance.now();
+      if (performance.now() - watched.disturbedAt < this.#snapshotMs) throw error;
+      watched.disturbedAt = null;
+      const [services, { signal }] = [this.#services, check];
+      await storeSnapshotAlone({ services, signal }, await definedNodes(services.catalog, id, signal));
+    }
   }
 
   async #examine(id: ClusterId, watched: Watched, check: CheckContext): Promise<void> {
@@ -156,10 +185,14 @@ export class DefinitionWatch {
     // The first entry of a log is the same in all clusters.
     const behind =
       applied - Math.max(1, await catalog.database.read((sql) => newestSnapshot(sql, id), signal));
-    if (behind < (began - watched.snapshotAt > quietMs ? 1 : entriesWorthSnapshot)) return;
-    if (await storeSnapshotOf({ services: this.#services, signal }, cluster, model))
-      watched.snapshotAt = began;
+    if (
+      behind < (began - watched.snapshotAt > Math.min(quietMs, this.#snapshotMs) ? 1 : entriesWorthSnapshot)
+    )
+      return;
+    const isStored = await storeSnapshotOf({ services: this.#services, signal }, cluster, model);
     watched.compared = ended();
+    if (!isStored) throw new KlusterError('cluster_has_definitions', 'DDL has run during the snapshot');
+    watched.snapshotAt = began;
   }
 
   /** A rebuild that does not help must not be repeated all the time. */

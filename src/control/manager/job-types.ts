@@ -41,6 +41,7 @@ import { defineDoctor } from '../queries/doctor/doctor.ts';
 import { metadataSizeCheck } from '../queries/doctor/metadata-size.ts';
 import { type AllJobTypes, type ManagerFeature } from './feature.ts';
 import { keptRecordsCheck } from '../queries/doctor/kept-records.ts';
+import { logLengthCheck } from '../queries/doctor/log-length.ts';
 
 type FeatureSteps = AddShardsSteps & DeleteShardSteps & RebuildNodeSteps;
 
@@ -92,6 +93,7 @@ export function allJobTypes(features: readonly ManagerFeature[], steps: FeatureS
   const guards = features.flatMap((feature) => feature.guards ?? []);
   const doctor = defineDoctor([
     metadataSizeCheck,
+    logLengthCheck,
     keptRecordsCheck,
     ...features.flatMap(({ checks = [] }) => checks),
   ]);

@@ -9,6 +9,7 @@ import { forgetTraces } from '../catalog/history/old-rows.ts';
 import { forgetEndedJobs } from '../catalog/jobs.ts';
 import { OldDecisions } from '../ha/watch/forget-decisions.ts';
 import { isStaleEpoch } from '../jobs/environment.ts';
+import { LogCompaction } from './compact-log.ts';
 import type { TermContext } from './feature.ts';
 import { repeatInTerm } from './repeat-in-term.ts';
 import { DroppedSequences } from '../ha/watch/forget-sequences.ts';
@@ -17,7 +18,10 @@ import type { Cluster } from '../../base/core/model.ts';
 const defaultDays = { jobDays: 90, decisionDays: 1 / 24, eventDays: 30, alarmDays: 90, auditDays: 0 };
 type Days = typeof defaultDays;
 
+const defaultDefinitionDays = 90;
+
 const daySeconds = 86_400;
+
 const historyMs = 3_600_000;
 const decisionsMs = 300_000;
 /** In ms; the first round waits until the work of the start is done. */
@@ -28,7 +32,7 @@ const rowsAtOnce = 2000;
 const clustersAtOnce = 2;
 
 /** Short retentions need frequent rounds. */
-function pace(longestMs: number, days: readonly number[]): Pick<PeriodicWork, 'intervalMs' | 'firstMs'> {
+function pace(longestMs: number, days: readonly number[]): Record<'intervalMs' | 'firstMs', number> {
   const halves = days.filter((one) => one > 0).map((one) => (one * daySeconds * 1000) / 2);
   const intervalMs = Math.max(1000, Math.min(longestMs, ...halves));
   return { intervalMs, firstMs: Math.min(firstRoundMs, intervalMs) };
@@ -37,7 +41,11 @@ function pace(longestMs: number, days: readonly number[]): Pick<PeriodicWork, 'i
 /** Deletes old records from the catalog: see `retention` in `config.json`. Each round goes on until none are left. */
 export function startRetention(term: TermContext): void {
   const { services, config, resources } = term;
-  const { decisionDays, ...days } = { ...defaultDays, ...config.retention };
+  const {
+    decisionDays,
+    definitionDays = defaultDefinitionDays,
+    ...days
+  } = { ...defaultDays, ...config.retention };
   const work = (signal: AbortSignal): Promise<void> => forgetHistory(services.catalog, days, signal);
   repeatInTerm(
     services,
@@ -49,6 +57,16 @@ export function startRetention(term: TermContext): void {
     { name: 'deletion of dropped sequences', work: sequenceRounds(term), ...pace(historyMs, [days.jobDays]) },
     resources,
   );
+  if (definitionDays > 0)
+    repeatInTerm(
+      services,
+      {
+        name: 'compaction of DDL logs',
+        work: compactionRounds(term, definitionDays * daySeconds),
+        ...pace(historyMs, [definitionDays]),
+      },
+      resources,
+    );
   if (decisionDays === 0) return;
   repeatInTerm(
     services,
@@ -91,6 +109,10 @@ export async function forgetHistory(
   if (failures.length > 0) throw failures[0];
 }
 
+/** In ms. A DDL log is compacted only up to a snapshot, so a short retention needs frequent ones. */
+export const snapshotIntervalMs = ({ config }: TermContext): number =>
+  pace(daySeconds * 1000, [config.retention?.definitionDays ?? defaultDefinitionDays]).intervalMs;
+
 /** Work that runs the round of each cluster. `begin` is called once for a cluster, so that its rounds can remember something. */
 function forEachCluster(
   { catalog, logger }: TermContext['services'],
@@ -125,4 +147,10 @@ const sequenceRounds = ({ services }: TermContext): PeriodicWork['work'] =>
   forEachCluster(services, 'the positions of dropped sequences', ({ id }) => {
     const sequences = new DroppedSequences(services.catalog, id);
     return (signal) => sequences.round(signal);
+  });
+
+const compactionRounds = ({ services }: TermContext, keptSeconds: number): PeriodicWork['work'] =>
+  forEachCluster(services, 'old entries of the DDL log', ({ id }) => {
+    const compaction = new LogCompaction(services, id);
+    return (signal) => compaction.round(keptSeconds, signal);
   });

@@ -44,7 +44,7 @@ import { openMetadataReading } from './metadata/metadata-reading.ts';
 import { MetadataUpkeep } from './metadata/metadata-upkeep.ts';
 import { Resources } from '../../base/system/resources.ts';
 import { startWatches } from './repeat-in-term.ts';
-import { startRetention } from './retention.ts';
+import { snapshotIntervalMs, startRetention } from './retention.ts';
 import { withStartRetries } from './start-retries.ts';
 import { makeWatches, type Watches } from './watches.ts';
 import { startAccountLimits } from './limit-accounts.ts';
@@ -359,7 +359,10 @@ export class Term {
       this.#resources,
     );
     startAlarmMessages(services, this.#resources);
-    startWatches([['watch of definitions', new DefinitionWatch(term, services)]], this.#resources);
+    startWatches(
+      [['watch of definitions', new DefinitionWatch(term, services, snapshotIntervalMs(term))]],
+      this.#resources,
+    );
     for (const start of features.flatMap(({ loops = [] }) => loops)) start(term);
   }
 

@@ -1,5 +1,6 @@
 import Type from 'typebox';
 import { definitionLogTable, initialDefinition } from '../catalog/logs/cluster-logs.ts';
+import { isCompacted } from '../catalog/logs/compaction.ts';
 import { restoreTimeText } from '../../base/core/backups/restore-time.ts';
 import { KlusterError } from '../../base/core/errors/kluster-error.ts';
 import { clusterId } from '../../base/core/ids.ts';
@@ -79,7 +80,7 @@ export const listDefinitions = defineImmediateJob<Services>()({
       return sql.rows(
         `SELECT id, UNIX_TIMESTAMP(when_logged) AS at, db_name, schema_name, search_path, objname, objtype, optype, role_name, sql_src
            FROM ${quoteIdentifier(definitionLogTable(cluster.name))}
-          WHERE id < ? AND optype <> 'remap_shardid' AND sql_src <> ? ORDER BY id DESC LIMIT ?`,
+          WHERE id < ? AND optype <> 'remap_shardid' AND sql_src <> ? AND NOT ${isCompacted} ORDER BY id DESC LIMIT ?`,
         [before, initialDefinition, limit],
         definitionOf,
       );

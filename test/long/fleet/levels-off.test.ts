@@ -22,12 +22,6 @@ const sampleMs = 10_000;
 const keptSeconds = 60;
 const mebibyte = 2 ** 20;
 
-/** What is meant to grow for longer than this test runs. */
-const growing = [
-  // A new standby, and a compute node whose snapshot fails, apply all of it.
-  /^rows ddl_ops_log_/,
-];
-
 /** Steady growth makes the mean of the last third 1.67 times that of the second one. */
 const allowed: Readonly<Record<string, (before: number) => number>> = {
   rows: (before) => before * 1.25 + 8,
@@ -118,7 +112,14 @@ async function shortenRetention(
   const config = (await readHomeConfig(installation.home)) ?? expect.fail('there is no configuration');
   await writeHomeConfig(installation.home, {
     ...config,
-    retention: { jobDays: days, decisionDays: days, eventDays: days, alarmDays: days, auditDays: days },
+    retention: {
+      jobDays: days,
+      decisionDays: days,
+      eventDays: days,
+      alarmDays: days,
+      auditDays: days,
+      definitionDays: days,
+    },
   });
   await installation.killManager();
   await installation.startManager();
@@ -228,7 +229,6 @@ it(
     );
     const grown = names.filter(
       (name) =>
-        !growing.some((known) => known.test(name)) &&
         mean(name, 2) > (allowed[name.split(' ')[0] ?? '']?.(mean(name, 1)) ?? 0),
     );
     expect.soft(grown.map(course)).toEqual([]);

@@ -64,6 +64,10 @@ export class CatalogProbe {
     return this.#catalog.database.read((sql) => this.#catalog.sides.find(sql, cluster));
   }
 
+  async topology({ id }: ComputeNode): Promise<object> {
+    return (await this.#catalog.database.read((sql) => this.#catalog.topologies.wanted(sql, id))).topology;
+  }
+
   pairKeys(cluster: number): Promise<SideKeys> {
     return this.#catalog.database.read((sql) => this.#catalog.sides.keys(sql, clusterId(cluster)));
   }

@@ -70,7 +70,7 @@ kluster_replaying(void)
 bool
 kluster_loads_snapshot(void)
 {
-	return applying != NULL && applying->is_of_snapshot;
+	return applying != NULL && (applying->is_of_snapshot || applying->compacted.compaction != 0);
 }
 
 void
@@ -157,6 +157,18 @@ kluster_store_begun_snapshot(uint64 id)
 	(void) with_progress("snapshot", id, true);
 }
 
+uint64
+kluster_begun_compaction(void)
+{
+	return with_progress("compaction", 0, false);
+}
+
+void
+kluster_store_begun_compaction(uint64 compaction)
+{
+	(void) with_progress("compaction", compaction, true);
+}
+
 void
 kluster_store_local_change(void)
 {
@@ -184,7 +196,7 @@ execute_source(const void *argument)
 		List *queries;
 		ListCell *query;
 
-		if (applying->is_of_snapshot && kluster_execute_for_snapshot(raw, source))
+		if (kluster_loads_snapshot() && kluster_execute_for_snapshot(raw, source))
 			continue;
 		kluster_renumber_shards(raw->stmt);
 		kluster_restore_exact_lists(raw->stmt);
@@ -220,7 +232,7 @@ execute_source(const void *argument)
 static Oid
 role_of(const char *name)
 {
-	Oid role = applying->is_of_snapshot && *name == '\0' ? BOOTSTRAP_SUPERUSERID : get_role_oid(name, true);
+	Oid role = kluster_loads_snapshot() && *name == '\0' ? BOOTSTRAP_SUPERUSERID : get_role_oid(name, true);
 
 	if (!OidIsValid(role))
 		ereport(ERROR,
@@ -301,7 +313,7 @@ apply_now(const KlusterLoggedEntry *entry)
 	GetUserIdAndSecContext(&user, &context);
 	SetUserIdAndSecContext(role, context | SECURITY_RESTRICTED_OPERATION);
 	/* The search path of an earlier version may have schemas that were closed to the role. */
-	if (entry->is_of_snapshot || kluster_entry_note(KLUSTER_CLOCK_NOTE) != NULL)
+	if (kluster_loads_snapshot() || kluster_entry_note(KLUSTER_CLOCK_NOTE) != NULL)
 		execute_as_decided(source, kluster_entry_note(KLUSTER_CLOCK_NOTE));
 	else
 		execute_source(source);
@@ -350,6 +362,14 @@ apply_as_current(const KlusterLoggedEntry *entry)
 	PG_END_TRY();
 	end_entry();
 	AtEOXact_GUC(false, settings);
+}
+
+void
+kluster_apply_on_trial(const KlusterLoggedEntry *entry)
+{
+	/* An applier comes to this if its first attempt fails. */
+	is_lenient = true;
+	apply_as_current(entry);
 }
 
 void

@@ -32,6 +32,10 @@ extern void kluster_store_adopted_roles(void);
 extern uint64 kluster_begun_snapshot(void);
 extern void kluster_store_begun_snapshot(uint64 id);
 
+/* The same for the compaction (ddl_compaction.h) whose first entry this compute node has reached. */
+extern uint64 kluster_begun_compaction(void);
+extern void kluster_store_begun_compaction(uint64 compaction);
+
 /* Records that an administrator has changed the definitions of this compute node alone. */
 extern void kluster_store_local_change(void);
 
@@ -53,5 +57,8 @@ extern bool kluster_replays_restart(void);
  * `is_last_resort`: they have failed before; see replay/domain_checks.h and replay/folded_calls.h.
  */
 extern void kluster_apply(const List *entries, bool is_continued, bool is_last_resort);
+
+/* Applies an entry in the current transaction, and records nothing. */
+extern void kluster_apply_on_trial(const KlusterLoggedEntry *entry);
 
 #endif

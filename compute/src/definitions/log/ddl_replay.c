@@ -40,6 +40,7 @@
 #include "base/worker.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_applier.h"
+#include "definitions/log/ddl_compaction.h"
 #include "definitions/log/ddl_failure.h"
 #include "definitions/log/ddl_leftover.h"
 #include "definitions/log/ddl_obstacle.h"
@@ -140,6 +141,7 @@ apply_entries(List *entries)
 			const KlusterLoggedEntry *entry = list_nth(entries, i);
 
 			if (strcmp(entry->database, first->database) != 0 ||
+				entry->compacted.compaction != first->compacted.compaction ||
 				(entry->initiator == KLUSTER_FOLLOWED_NODE) != (first->initiator == KLUSTER_FOLLOWED_NODE) ||
 				(entry->token != first->token && (order.holder != 0 || holder_of(entry) != 0)))
 				break;
@@ -148,6 +150,8 @@ apply_entries(List *entries)
 		/* A definition of this compute node may have advanced the position meanwhile. */
 		if (kluster_ddl_progress().applied >= order.up_to)
 			continue;
+		if (!kluster_may_continue_with(first))
+			return false;
 		/* A standby gets its entries in step with the rows. */
 		if (kluster_is_restored(first) && first->initiator != KLUSTER_FOLLOWED_NODE)
 			kluster_keep_clients_out();

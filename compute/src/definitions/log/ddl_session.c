@@ -6,6 +6,7 @@
 #include "lib/stringinfo.h"
 #include "utils/guc.h"
 
+#include "definitions/log/ddl_compaction.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_restored.h"
 #include "definitions/log/ddl_session.h"
@@ -149,7 +150,7 @@ apply_pair(char *pair)
 		kluster_set_restored_shards(value);
 	else if (strcmp(pair, KLUSTER_DECIDED) == 0)
 		kluster_read_decision(value);
-	else if (is_required)
+	else if (is_required && strcmp(pair, KLUSTER_COMPACTED) != 0)
 		elog(ERROR, "an entry of the DDL log sets \"%s\"", pair);
 	else
 		notes = lappend(lappend(notes, pair), value);

@@ -73,7 +73,7 @@ List *
 kluster_snapshot_entries(uint64 snapshot, uint64 last)
 {
 	List *entries = kluster_store_read_entries(psprintf(
-		"SELECT place, 0, 0, shard, db_name, owner, owner, '', '', text FROM %s,"
+		"SELECT place, 0, 0, shard, db_name, owner, owner, '', '', text, '' FROM %s,"
 		" JSON_TABLE(CONVERT(UNCOMPRESS(items) USING utf8mb4), '$[*]' COLUMNS (place FOR ORDINALITY, shard int PATH '$.shard',"
 		" owner varchar(64) CHARSET utf8mb4 PATH '$.role', text longtext CHARSET utf8mb4 PATH '$.source')) AS item"
 		" WHERE entry_id = " UINT64_FORMAT " AND last_item = " UINT64_FORMAT " ORDER BY place",

@@ -477,6 +477,17 @@ kluster_store_last_entry(uint64 token, uint64 after)
 											kluster_ddl_log_table(), after, token));
 }
 
+static KlusterCompacted
+read_mark(const char *text)
+{
+	KlusterCompacted mark;
+
+	if (sscanf(text, "snapshot " UINT64_FORMAT " %d %d %d", &mark.compaction, &mark.place,
+			   &mark.postgres_major, &mark.extension_minor) != 4)
+		return (KlusterCompacted){0};
+	return mark;
+}
+
 List *
 kluster_store_read_entries(const char *query)
 {
@@ -500,6 +511,7 @@ kluster_store_read_entries(const char *query)
 		entry->search_path = pstrdup(values[7]);
 		entry->operation = pstrdup(values[8]);
 		entry->source = pstrdup(values[9]);
+		entry->compacted = read_mark(values[10]);
 		entries = lappend(entries, entry);
 	}
 	kluster_close(result);
@@ -510,8 +522,8 @@ static List *
 read_entries(const char *condition)
 {
 	return kluster_store_read_entries(psprintf(
-		"SELECT id, txn_id, initiator, target_shard_id, db_name, user_name, role_name, search_path, optype, sql_src"
-		" FROM %s WHERE %s",
+		"SELECT id, txn_id, initiator, target_shard_id, db_name, user_name, role_name, search_path, optype, sql_src,"
+		" sql_storage_node FROM %s WHERE %s",
 		kluster_ddl_log_table(), condition));
 }
 

@@ -98,6 +98,15 @@ extern bool kluster_store_has(uint64 token);
 /* The id of the last of them, which is higher than `after`; 0: none. */
 extern uint64 kluster_store_last_entry(uint64 token, uint64 after);
 
+/* The mark of an item of a snapshot that has replaced the beginning of the log (ddl_compaction.h). */
+typedef struct KlusterCompacted
+{
+	uint64 compaction; /* the same for all its items; 0: an ordinary entry */
+	int place;		   /* from 1 */
+	int postgres_major;
+	int extension_minor;
+} KlusterCompacted;
+
 typedef struct KlusterLoggedEntry
 {
 	uint64 id;
@@ -111,6 +120,7 @@ typedef struct KlusterLoggedEntry
 	char *operation;
 	char *source;
 	bool is_of_snapshot; /* then `id` counts within the snapshot (ddl_snapshot.h) */
+	KlusterCompacted compacted;
 } KlusterLoggedEntry;
 
 /* At most `limit` entries after `after`, in order. Only entries of this database, unless it is NULL. */

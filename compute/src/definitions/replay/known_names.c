@@ -331,7 +331,7 @@ set_name(const ObjectAddress *object, const char *name)
 	Datum value = DirectFunctionCall1(namein, CStringGetDatum(name));
 	bool is_null = false;
 
-	KLUSTER_ASSERT(MyBackendType == B_BG_WORKER);
+	KLUSTER_ASSERT(MyBackendType == B_BG_WORKER || !IsUnderPostmaster);
 	if (HeapTupleIsValid(row))
 		CatalogTupleUpdate(catalog, &row->t_self,
 						   heap_modify_tuple_by_cols(row, RelationGetDescr(catalog), 1, &column, &value,

@@ -42,8 +42,8 @@ set_lent(bool is_lent)
 {
 	borrower->rolsuper = is_lent || is_superuser;
 	allow_role_parameters(is_lent);
-	/* PostgreSQL remembers its last answer. */
-	(void) superuser_arg(BOOTSTRAP_SUPERUSERID);
+	/* PostgreSQL remembers its last answer, but in single-user mode not that for the first superuser. */
+	(void) superuser_arg(IsUnderPostmaster ? BOOTSTRAP_SUPERUSERID : ROLE_PG_MONITOR);
 }
 
 static void
@@ -59,7 +59,7 @@ kluster_with_lent_rights(void (*work)(const void *argument), const void *argumen
 {
 	HeapTuple row = SearchSysCache1(AUTHOID, ObjectIdGetDatum(GetUserId()));
 
-	KLUSTER_ASSERT(MyBackendType == B_BG_WORKER);
+	KLUSTER_ASSERT(MyBackendType == B_BG_WORKER || !IsUnderPostmaster);
 	if (!HeapTupleIsValid(row))
 		elog(ERROR, "cache lookup failed for role %u", GetUserId());
 	end_loan();

@@ -28,12 +28,13 @@
 
 #include "base/assertion.h"
 #include "base/compat.h"
+#include "base/elevation.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_work.h"
-#include "base/elevation.h"
 #include "definitions/sequences/sequence.h"
 #include "definitions/sequences/sequence_store.h"
+#include "definitions/statements/ddl_call.h"
 
 /* Relations that the current definition has created. */
 static List *noted = NIL;
@@ -59,7 +60,7 @@ access_store(const char *sql, Oid relid, const char *key)
 								  GetActiveSnapshot(), InvalidSnapshot, false, true, 0);
 	if (result == SPI_OK_SELECT && SPI_processed > 0)
 		found = MemoryContextStrdup(caller, SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1));
-	else if (result != SPI_OK_SELECT && result != SPI_OK_INSERT)
+	else if (result < 0)
 		elog(ERROR, "cannot access kluster.sequences");
 	SPI_finish();
 	PopActiveSnapshot();
@@ -261,4 +262,12 @@ kluster_sequences_defined(void)
 		if (!kluster_replaying() && has_moved(relid))
 			kluster_work_restart(relid, kluster_sequence_position);
 	}
+}
+
+void
+kluster_forget_dropped_sequence(Oid relid)
+{
+	if (get_rel_relkind(relid) == RELKIND_SEQUENCE && get_rel_persistence(relid) != RELPERSISTENCE_TEMP &&
+		kluster_is_in_cluster())
+		(void) access_store("DELETE FROM kluster.sequences WHERE relid = $1", relid, NULL);
 }

@@ -63,9 +63,11 @@ kluster_execute_part(Node *statement)
 bool
 kluster_is_in_cluster(void)
 {
-	if (kluster_local_ddl || creating_extension || !IsUnderPostmaster || IsBinaryUpgrade ||
-		!IsTransactionState())
+	if (kluster_local_ddl || creating_extension || IsBinaryUpgrade || !IsTransactionState())
 		return false;
+	/* The trial of a snapshot (ddl_compaction.h). */
+	if (!IsUnderPostmaster)
+		return kluster_replaying();
 	return OidIsValid(get_foreign_server_oid(KLUSTER_SERVER, true)) && kluster_can_follow();
 }
 

@@ -173,6 +173,10 @@ kluster_pass_fence(const KlusterConnection *connection)
 {
 	TimestampTz since;
 
+	/* It is no member of the cluster, so nothing that the trial of a snapshot calls may change rows. */
+	if (unlikely(!IsUnderPostmaster) && kluster_serves_client(connection))
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("a server in single-user mode cannot use tables on shards")));
 	/* The background workers are those who catch up. */
 	if (!leads_to_shard(connection) || MyProcPort == NULL || kluster_ignores_fence)
 		return;

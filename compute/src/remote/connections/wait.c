@@ -39,12 +39,13 @@ prepare_wait_set(KlusterConnection *connection, int events)
 	{
 		connection->wait_set = kluster_lasting_wait_set(3);
 		AddWaitEventToSet(connection->wait_set, WL_LATCH_SET, PGINVALID_SOCKET, MyLatch, NULL);
-		AddWaitEventToSet(connection->wait_set, WL_EXIT_ON_PM_DEATH, PGINVALID_SOCKET, NULL, NULL);
+		if (IsUnderPostmaster)
+			AddWaitEventToSet(connection->wait_set, WL_EXIT_ON_PM_DEATH, PGINVALID_SOCKET, NULL, NULL);
 		AddWaitEventToSet(connection->wait_set, events, socket, NULL, NULL);
 		connection->wait_socket = socket;
 	}
 	else if (connection->wait_events != events)
-		ModifyWaitEvent(connection->wait_set, 2, events, NULL);
+		ModifyWaitEvent(connection->wait_set, IsUnderPostmaster ? 2 : 1, events, NULL);
 	connection->wait_events = events;
 }
 

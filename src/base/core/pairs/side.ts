@@ -72,6 +72,8 @@ export const ClusterView = Type.Object({
   shards: Type.Array(ShardView),
   /** The versions of the compute nodes whose agents answer. */
   postgres: Type.Array(Type.String()),
+  /** The oldest extension of the compute nodes: 9 for 1.9. Managers that know no compacted DDL logs do not send it. */
+  extensionMinor: Type.Optional(Type.Integer()),
 });
 export type ClusterView = Static<typeof ClusterView>;
 

@@ -8,6 +8,8 @@ export interface PostgresLayout {
   /** All directories that the instance owns. */
   readonly directories: readonly [string, ...string[]];
   readonly data: string;
+  /** The data of a server that tries a snapshot. */
+  readonly trial: string;
   readonly configuration: string;
   readonly hostAccess: string;
   readonly identities: string;
@@ -24,6 +26,7 @@ export function postgresLayout(
   return {
     directories: [home, ...directoriesOutside(home, sockets)],
     data: join(home, 'data'),
+    trial: join(home, 'trial'),
     configuration: join(home, 'postgresql.conf'),
     hostAccess: join(home, 'pg_hba.conf'),
     identities: join(home, 'pg_ident.conf'),

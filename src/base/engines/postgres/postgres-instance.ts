@@ -2,12 +2,13 @@ import { realpath } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import type { Client } from 'pg';
-import type { DefinitionSnapshot } from '../../core/definition-snapshot.ts';
+import type { DefinitionSnapshot, SnapshotTrial } from '../../core/definition-snapshot.ts';
+import { unlessMissing } from '../../core/errors/has-code.ts';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
 import { exporterPortOffset } from '../../core/exporter-port.ts';
 import { pause } from '../../core/timing.ts';
 import type { EngineCommand, EngineExporter, EngineInstance, KeptSettings } from '../engine.ts';
-import { copyTree, makeOwnDirectory } from '../../system/file-tree.ts';
+import { copyTree, makeOwnDirectory, removeTree } from '../../system/file-tree.ts';
 import type { InstanceInput } from '../engine-kind.ts';
 import type { EngineUser, PostgresInstallation } from '../installation/installation.ts';
 import type { CertificateFiles } from '../machine-certificate.ts';
@@ -26,6 +27,7 @@ import { readPostgresMetrics } from './metrics/read-metrics.ts';
 import { postgresLayout, type PostgresLayout } from './layout.ts';
 import { quoteIdentifier, quoteText } from './quote.ts';
 import { takeSnapshot } from './snapshots/take-snapshot.ts';
+import { trySnapshot } from './snapshots/try-snapshot.ts';
 import type { PostgresInstanceSpec } from './spec.ts';
 import { postgresTemplate } from './template.ts';
 
@@ -73,6 +75,8 @@ export class PostgresInstance implements EngineInstance {
   #used: PostgresInstallation | null = null;
   /** Fingerprint of the certificate that the server has read; null if it is unknown. */
   #certificate: string | null = null;
+  /** Settles when the last trial of a snapshot has ended and is removed. Undefined: a killed agent may have left one. */
+  #trials: Promise<unknown> | undefined;
 
   constructor(input: PostgresInstanceInput) {
     this.#input = input;
@@ -100,14 +104,17 @@ export class PostgresInstance implements EngineInstance {
   }
 
   async populate(signal: AbortSignal): Promise<void> {
+    this.#used = await this.#input.forNewData();
+    const { data, sockets } = this.#layout;
+    if (!this.directories.includes(sockets)) await makeOwnDirectory(sockets, this.user);
+    await this.#copyTemplate(this.#used, data, signal);
+  }
+
+  async #copyTemplate(installation: PostgresInstallation, to: string, signal: AbortSignal): Promise<void> {
     const { templates, user } = this.#input;
-    const installation = await this.#input.forNewData();
-    this.#used = installation;
     const extensionBuild = await requireExtension(installation);
     const template = await templates.directory(postgresTemplate({ installation, extensionBuild, user }));
-    const { data, sockets } = this.#layout;
-    if (!this.directories.includes(sockets)) await makeOwnDirectory(sockets, user);
-    await copyTree({ from: template, to: data, user, signal });
+    await copyTree({ from: template, to, user, signal });
   }
 
   async configure(): Promise<void> {
@@ -150,17 +157,23 @@ export class PostgresInstance implements EngineInstance {
    */
   async #clearAfterCrash(): Promise<void> {
     const { data, sockets } = this.#layout;
-    const directory = await realpath(data);
+    await this.#endProcessesIn(await realpath(data));
+    const socket = join(sockets, `.s.PGSQL.${String(this.#input.spec.port)}`);
+    await removeFiles([join(data, 'postmaster.pid'), socket, `${socket}.lock`]);
+  }
+
+  async #endProcessesIn(directory: string): Promise<void> {
     const remaining = () => findByDirectory(directory, this.#input.user.uid);
     for (const orphan of remaining()) sendSignal(orphan, 'SIGKILL');
     for (let waited = 0; remaining().length > 0; waited += orphanPollMs) {
       if (waited >= orphanWaitMs) {
-        throw new KlusterError('instance_start_failed', `Processes of an earlier run do not end in ${data}`);
+        throw new KlusterError(
+          'instance_start_failed',
+          `Processes of an earlier run do not end in ${directory}`,
+        );
       }
       await pause(orphanPollMs);
     }
-    const socket = join(sockets, `.s.PGSQL.${String(this.#input.spec.port)}`);
-    await removeFiles([join(data, 'postmaster.pid'), socket, `${socket}.lock`]);
   }
 
   async command(): Promise<EngineCommand> {
@@ -199,7 +212,44 @@ export class PostgresInstance implements EngineInstance {
     }
   };
 
+  readonly trySnapshot = (trial: SnapshotTrial, signal: AbortSignal): Promise<string | null> => {
+    const result = this.#try(this.#trials, trial, signal);
+    this.#trials = Promise.allSettled([result]);
+    return result;
+  };
+
+  async #try(
+    former: Promise<unknown> | undefined,
+    trial: SnapshotTrial,
+    signal: AbortSignal,
+  ): Promise<string | null> {
+    await former;
+    await this.#removeTrial();
+    const installation = await this.#input.forNewData();
+    const directory = this.#layout.trial;
+    const superusers = this.#input.accounts.map(({ user }) => user);
+    const authority = (await this.#findCertificate())?.authority;
+    try {
+      await this.#copyTemplate(installation, directory, signal);
+      return await trySnapshot(
+        { installation, directory, user: this.user, superusers, authority, signal },
+        trial,
+      );
+    } finally {
+      await this.#removeTrial();
+    }
+  }
+
+  async #removeTrial(): Promise<void> {
+    const directory = await unlessMissing(realpath(this.#layout.trial));
+    if (typeof directory !== 'string') return;
+    await this.#endProcessesIn(directory);
+    await removeTree(this.#layout.trial);
+  }
+
   async probe(signal: AbortSignal): Promise<void> {
+    // If this fails, the next trial reports it.
+    this.#trials ??= Promise.allSettled([this.#removeTrial()]);
     await this.#withSession({ signal, connectMs }, (session) => session.query('SELECT 1'));
   }
 

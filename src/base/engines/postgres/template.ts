@@ -58,7 +58,11 @@ export function postgresTemplate({ installation, extensionBuild, user }: Templat
 }
 
 /** exit_on_error: otherwise single-user mode continues after a failed statement. */
-function singleUserArguments(directory: string, database: string): readonly string[] {
+export function singleUserArguments(
+  directory: string,
+  database: string,
+  settings: readonly string[] = [],
+): readonly string[] {
   return [
     '--single',
     '-D',
@@ -69,6 +73,9 @@ function singleUserArguments(directory: string, database: string): readonly stri
     'exit_on_error=on',
     '-c',
     'fsync=off',
+    ...settings.flatMap((setting) => ['-c', setting]),
+    // The name of a database may begin with a hyphen.
+    '--',
     database,
   ];
 }

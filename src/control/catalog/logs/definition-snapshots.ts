@@ -13,8 +13,12 @@ interface Writing {
   execute(text: string, parameters: readonly (string | number)[]): Promise<unknown>;
 }
 
+const former = (which: 'MIN' | 'MAX'): string => `(SELECT kept FROM (
+  SELECT COALESCE(${which}(entry_id), 0) AS kept FROM kluster_all_ddl_snapshots WHERE cluster_id = ? AND entry_id < ?) AS former)`;
+
 /**
- * In a transaction. Keeps the snapshot before it, which a compute node may be loading.
+ * In a transaction. Keeps the snapshot before it, which a compute node may be loading, and the oldest, which waits to replace
+ * the beginning of the log.
  * @param beginsAfter the last entry that a node may have applied before the snapshot
  */
 export async function storeSnapshot(
@@ -25,9 +29,8 @@ export async function storeSnapshot(
 ): Promise<void> {
   const { entry, postgresMajor, extensionMinor, parts } = snapshot;
   await sql.execute(
-    `DELETE FROM kluster_all_ddl_snapshots WHERE cluster_id = ? AND entry_id <> (SELECT kept FROM (
-       SELECT COALESCE(MAX(entry_id), 0) AS kept FROM kluster_all_ddl_snapshots WHERE cluster_id = ? AND entry_id < ?) AS former)`,
-    [cluster, cluster, entry],
+    `DELETE FROM kluster_all_ddl_snapshots WHERE cluster_id = ? AND entry_id <> ${former('MAX')} AND entry_id <> ${former('MIN')}`,
+    [cluster, cluster, entry, cluster, entry],
   );
   let last = 0;
   for (const { database, items } of parts) {
@@ -50,17 +53,18 @@ export async function newestSnapshot(sql: Sql, cluster: ClusterId): Promise<numb
   return entry;
 }
 
-/** The newest one in a restored metadata database, which may be of an earlier version. */
+/** Also in a restored metadata database, which may be of an earlier version. Without `entry`: the newest one. */
 export async function readSnapshot(
   session: SqlSession,
   cluster: ClusterId,
+  entry: number | null = null,
 ): Promise<StoredSnapshot | undefined> {
   if ((await session.query("SHOW TABLES LIKE 'kluster_all_ddl_snapshots'")).length === 0) return undefined;
   const rows = await session.rows(
     `SELECT entry_id, db_name, postgres_major, extension_minor, CONVERT(UNCOMPRESS(items) USING utf8mb4) AS items
        FROM kluster_all_ddl_snapshots
-      WHERE cluster_id = ? AND entry_id = (SELECT MAX(entry_id) FROM kluster_all_ddl_snapshots WHERE cluster_id = ?) ORDER BY last_item`,
-    [cluster, cluster],
+      WHERE cluster_id = ? AND entry_id = (SELECT COALESCE(?, MAX(entry_id)) FROM kluster_all_ddl_snapshots WHERE cluster_id = ?) ORDER BY last_item`,
+    [cluster, entry, cluster],
   );
   const [first] = rows;
   if (first === undefined) return undefined;

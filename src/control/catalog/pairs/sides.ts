@@ -135,6 +135,8 @@ export class Sides {
   }
 
   async add(sql: Sql, { keys, ...side }: NewSide): Promise<void> {
+    // Waits for a compaction of the DDL log.
+    await sql.rows('SELECT 1 FROM db_clusters WHERE id = ? FOR SHARE', [side.cluster], () => true);
     const twin = await firstRow(sql, 'SELECT rcr_id FROM kluster_sides WHERE pair = ?', [side.pair], (row) =>
       numberOf(row, 'rcr_id'),
     );

@@ -37,6 +37,17 @@ async function storeNewSnapshot(scope: Scope, cluster: DefinedNodes): Promise<bo
   return model === undefined || storeSnapshotOf(scope, cluster, model);
 }
 
+/** Other DDL waits meanwhile. */
+export async function storeSnapshotAlone(scope: Scope, cluster: DefinedNodes): Promise<void> {
+  const [first] = cluster.nodes;
+  if (first === undefined) return;
+  await withPostgres(cluster.addressOf(first), scope.signal, async (session) => {
+    await session.query('BEGIN');
+    await session.query('SELECT kluster.hold_definitions()', { timeoutMs: holdMs });
+    await storeNewSnapshot(scope, cluster);
+  });
+}
+
 export interface SnapshotNeed {
   /** True: also for a short log, and other DDL waits if it would disturb. */
   readonly isUrgent: boolean;
@@ -55,9 +66,12 @@ export async function refreshSnapshot(
   const { services, signal } = context;
   const all = await definedNodes(services.catalog, id, signal);
   const cluster = { ...all, nodes: all.nodes.filter((node) => node.id !== without) };
-  const [first] = cluster.nodes;
+
   const stored = await services.catalog.database.read((sql) => newestSnapshot(sql, id), signal);
-  if (first === undefined || (!isUrgent && (await cluster.lastEntry()) - stored < entriesWorthSnapshot))
+  if (
+    cluster.nodes.length === 0 ||
+    (!isUrgent && (await cluster.lastEntry()) - stored < entriesWorthSnapshot)
+  )
     return;
   const noted = async (error: unknown): Promise<false> => {
     if (signal.aborted) throw error;
@@ -65,9 +79,5 @@ export async function refreshSnapshot(
     return false;
   };
   if ((await storeNewSnapshot(context, cluster).catch(noted)) || !isUrgent) return;
-  await withPostgres(cluster.addressOf(first), signal, async (session) => {
-    await session.query('BEGIN');
-    await session.query('SELECT kluster.hold_definitions()', { timeoutMs: holdMs });
-    await storeNewSnapshot(context, cluster);
-  }).catch(isRequired ? undefined : noted);
+  await storeSnapshotAlone(context, cluster).catch(isRequired ? undefined : noted);
 }

@@ -1,7 +1,7 @@
 import { numberOf, textOf, type SqlAddress, type SqlSession } from '../../sql.ts';
 import { withPostgres } from '../connection.ts';
 import { settingsStatement } from '../session-settings.ts';
-import { describingSettings, readerName, selectDigests } from './description.ts';
+import { selectDescription, describingSettings, readerName, selectDigests } from './description.ts';
 
 /** The definitions of a compute node, for a comparison. */
 export interface Description {
@@ -52,7 +52,7 @@ export async function readDescription(
       );
       found.version = textOf(state, 'version');
       found.changedByHand = Math.max(found.changedByHand, numberOf(state, 'changed'));
-      for (const row of await session.rows(selectDigests(of.application)))
+      for (const row of await session.rows(selectDigests(selectDescription(of.application))))
         digests.set(`${textOf(row, 'name')} (in ${database})`, {
           common: textOf(row, 'common') + textOf(row, 'own'),
           detail: textOf(row, 'detail'),

@@ -135,16 +135,26 @@ const catalogs: Readonly<Record<string, Catalog>> = {
   },
 };
 
-const selectObjects = Object.entries(catalogs).map(
-  ([name, { common = "''", detail = "''", where = 'true', rights }]) => {
-    const isPredefined =
-      { pg_namespace: "nspname = 'public'", pg_database: "datname = 'postgres'" }[name] ?? 'false';
-    return `
-    SELECT o.tableoid, o.oid, concat_ws(' ', ${common}), concat_ws(' ', ${detail}),
-           ${rights === undefined ? 'NULL::aclitem[]' : `coalesce(${rights[0]}, acldefault(${rights[1]}, ${rights[2]}))`}
-      FROM ${name} AS o WHERE (o.oid >= 16384 OR ${isPredefined}) AND ${where} AND (o.tableoid, o.oid) NOT IN (TABLE left_out)`;
-  },
-);
+export const describedCatalogs: readonly string[] = Object.keys(catalogs);
+
+/** A condition for the row `o` of this catalog. */
+type Choice = (catalog: string) => string;
+
+const selectObjects = (isChosen: Choice): string =>
+  Object.entries(catalogs)
+    .map(
+      ([name, { common = "''", detail = "''", where = 'true', rights }]) => `
+      SELECT o.tableoid, o.oid, concat_ws(' ', ${common}), concat_ws(' ', ${detail}),
+             ${rights === undefined ? 'NULL::aclitem[]' : `coalesce(${rights[0]}, acldefault(${rights[1]}, ${rights[2]}))`}
+        FROM ${name} AS o WHERE ${isChosen(name)} AND ${where}`,
+    )
+    .join(' UNION ALL');
+
+const isOfUsers: Choice = (catalog) => {
+  const isPredefined =
+    { pg_namespace: "nspname = 'public'", pg_database: "datname = 'postgres'" }[catalog] ?? 'false';
+  return `(o.oid >= 16384 OR ${isPredefined}) AND (o.tableoid, o.oid) NOT IN (TABLE left_out)`;
+};
 
 /**
  * A query named `left_out`: temporary objects, and those that the script of an extension makes, with their parts. The triggers and
@@ -174,11 +184,12 @@ const privileges = (object: string, from: string): string => `
  * - `detail`: equal in one version
  * - `own`: equal within one cluster, whereas a restore changes it
  *
- * @param application the role whose password the manager sets on each node, each time with another salt
+ * @param queries for WITH, which `isChosen` may use
+ * @param more further lines
  */
-export const selectDescription = (application: string): string => `
-  WITH RECURSIVE ${leftOut},
-  found (class, id, common, detail, rights) AS (${selectObjects.join(' UNION ALL')}),
+export const selectLines = (queries: string, isChosen: Choice, more: string): string => `
+  WITH RECURSIVE ${queries},
+  found (class, id, common, detail, rights) AS (${selectObjects(isChosen)}),
   objects AS (SELECT type || ' ' || identity AS name, found.* FROM found, pg_identify_object(class, id, 0)),
   lines (name, role, common, detail, own) AS (
     SELECT name, NULL::name, concat_ws(' ', common,
@@ -200,6 +211,11 @@ export const selectDescription = (application: string): string => `
       "format('column %I of %s', attname, name)",
       `objects JOIN pg_attribute ON class = ${regclass('pg_class')} AND attrelid = id AND NOT attisdropped CROSS JOIN aclexplode(attacl)`,
     )}
+    UNION ALL ${more})
+  SELECT * FROM lines WHERE role IS NULL OR role !~ ${ownRoles}`;
+
+const selectGlobals = (application: string): string => `
+    ${privileges("'parameter ' || parname", `pg_parameter_acl JOIN aclexplode(paracl) ON ${isHome}`)}
     UNION ALL
     SELECT 'the gate for writes', NULL, '', '', ${sorted('srvoptions')}::text FROM pg_foreign_server WHERE srvname = 'kluster'
     UNION ALL
@@ -212,11 +228,14 @@ export const selectDescription = (application: string): string => `
     SELECT format('settings of %s in %s', coalesce(rolname, 'all roles'), coalesce(datname, 'all databases')), rolname, '', '',
            ARRAY(SELECT translate(unnest(setconfig), '" ', '') ORDER BY 1)::text
       FROM pg_db_role_setting LEFT JOIN pg_authid ON pg_authid.oid = setrole LEFT JOIN pg_database ON pg_database.oid = setdatabase
-     WHERE ${isHome})
-  SELECT * FROM lines WHERE role IS NULL OR role !~ ${ownRoles}`;
+     WHERE ${isHome}`;
 
-/** The same with short digests, which show no users' values. PostgreSQL's versions quote other names. */
-export const selectDigests = (application: string): string => `
+/** @param application the role whose password the manager sets on each node, each time with another salt */
+export const selectDescription = (application: string): string =>
+  selectLines(leftOut, isOfUsers, selectGlobals(application));
+
+/** Lines with short digests, which show no users' values. PostgreSQL's versions quote other names. */
+export const selectDigests = (lines: string): string => `
   SELECT replace(name, '"', '') AS name, role::text, left(md5(translate(common, E'"\\\\', '')), 12) AS common,
          left(md5(detail), 12) AS detail, left(md5(own), 12) AS own
-    FROM (${selectDescription(application)}) AS lines`;
+    FROM (${lines}) AS lines`;

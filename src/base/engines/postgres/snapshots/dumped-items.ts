@@ -18,8 +18,8 @@ export const itemOf = (source: string, role = '', notes = ''): SnapshotItem => (
   source: `/*kluster ${notes}TimeZone=UTC;usual*/ ${source}`,
 });
 
-export const block = (statements: readonly string[]): SnapshotItem =>
-  itemOf(`DO ${quoteText(`BEGIN ${statements.join(';\n')}; END`)}`);
+export const block = (statements: readonly string[], notes = ''): SnapshotItem =>
+  itemOf(`DO ${quoteText(`BEGIN ${statements.join(';\n')}; END`)}`, '', notes);
 
 const skippedKinds =
   /^(?:ENCODING|STDSTRINGS|SEARCHPATH|DATABASE.*|pg_largeobject.*|BLOB.*|LARGE OBJECTS?|SEQUENCE SET|.* DATA)$/;

@@ -16,28 +16,38 @@ const attributes = Object.entries({
   rolbypassrls: 'BYPASSRLS',
 }).map(([column, word]) => flag(column, word));
 
+/** The manager gives two privileges to the role for applications, and in a restored cluster this can be any role. */
+const bareRole =
+  'CREATE ROLE %1$I; REVOKE ALL ON DATABASE postgres FROM %1$I; REVOKE ALL ON SCHEMA public FROM %1$I';
+
 /**
  * A compute node skips CREATE for a role or a database that it has.
- * @param application the manager gives each node this role with two privileges, which the cluster may have changed since
+ * @param application the manager gives each node this role, which the cluster may have dropped
  */
 export const firstQueries = (application: string): readonly string[] => [
-  `SELECT format('CREATE ROLE %1$I; REVOKE ALL ON DATABASE postgres FROM %1$I; REVOKE ALL ON SCHEMA public FROM %1$I', name)
-          || CASE WHEN oid IS NULL THEN format('; DROP ROLE %I', name) ELSE '' END AS source
-     FROM (SELECT ${quoteText(application)} AS name) AS given LEFT JOIN pg_authid ON rolname = name`,
+  `SELECT format('${bareRole}; DROP ROLE %1$I', name) AS source
+     FROM (SELECT ${quoteText(application)} AS name) AS given WHERE name NOT IN (SELECT rolname FROM pg_authid)`,
+
   // By their OIDs, because GRANT takes the first of the roles that may grant.
-  `SELECT format('CREATE ROLE %1$I; ALTER ROLE %1$I %2$s CONNECTION LIMIT %3$s PASSWORD %4$L %5$s; COMMENT ON ROLE %1$I IS %6$L',
+  `SELECT format('${bareRole}; ALTER ROLE %1$I %2$s CONNECTION LIMIT %3$s PASSWORD %4$L %5$s; COMMENT ON ROLE %1$I IS %6$L',
                  rolname, concat_ws(' ', ${attributes.join(', ')}), rolconnlimit, rolpassword, 'VALID UNTIL ' || quote_literal(rolvaliduntil),
                  shobj_description(oid, 'pg_authid')) AS source
      FROM ${roles} ORDER BY oid`,
+  // Since PostgreSQL 16 only the grantor can revoke a membership, and needs the admin option first.
   `SELECT format('GRANT %s TO %s %s', roleid::regrole, member::regrole,
-                 CASE WHEN options ? 'set_option' THEN format('WITH ADMIN %s, INHERIT %s, SET %s', admin_option::text,
-                                                              options ->> 'inherit_option', options ->> 'set_option')
+                 CASE WHEN options ? 'set_option' THEN format('WITH ADMIN %s, INHERIT %s, SET %s GRANTED BY %s', admin_option::text,
+                                                              options ->> 'inherit_option', options ->> 'set_option', grantor::regrole)
                       WHEN admin_option THEN 'WITH ADMIN OPTION' END) AS source
      FROM pg_auth_members AS membership, to_jsonb(membership) AS options
-    WHERE greatest(roleid, member) >= 16384 AND pg_get_userbyid(member) !~ '^kluster_(pooler|xpanel|load_)' ORDER BY admin_option`,
+    WHERE greatest(roleid, member) >= 16384 AND pg_get_userbyid(member) !~ '^kluster_(pooler|xpanel|load_)' 
+    ORDER BY grantor <> 10, NOT admin_option, (options ->> 'oid')::oid`,
   `SELECT format('GRANT %s ON PARAMETER %I TO %s %s', privilege_type, parname, CASE WHEN grantee = 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,
                  CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END) AS source
      FROM pg_parameter_acl, aclexplode(paracl) WHERE grantee = 0 OR grantee IN (SELECT oid FROM ${roles})`,
+  // With their grantors.
+  `SELECT format('UPDATE pg_parameter_acl SET paracl = %L WHERE parname = %L', paracl, parname) AS source FROM pg_parameter_acl
+    WHERE EXISTS (SELECT FROM aclexplode(paracl) WHERE grantor <> 10)`,
+
   // Before template1 gets any object.
   `SELECT format('CREATE DATABASE %I LC_COLLATE %L LC_CTYPE %L', datname, datcollate, datctype) AS source
      FROM pg_database WHERE oid >= 16384 ORDER BY oid`,

@@ -10,13 +10,14 @@ import { cleanEnvironment } from '../../../system/run-program.ts';
 import type { PostgresInstallation } from '../../installation/installation.ts';
 import { numberOf, textOf, textOrNull, type SqlRow } from '../../sql.ts';
 import { withAgentSession } from '../agent-session.ts';
-import { databaseArgument, quoteText } from '../quote.ts';
+import { databaseArgument } from '../quote.ts';
 import { sessionOptions, settingsStatement } from '../session-settings.ts';
 import { readArchive, type DumpedObject } from './archive.ts';
-import { describingSettings, leftOut, readerName, selectDigests } from './description.ts';
+import { describingSettings, leftOut, readerName } from './description.ts';
 import { block, dumpedItems, itemOf, type Query } from './dumped-items.ts';
 import { firstQueries, lastQueries } from './globals.ts';
 import { markQueries, selectFilledViews, selectGate } from './marks.ts';
+import { proofOf } from './proof.ts';
 
 /** A compute node of this machine, with a superuser. */
 export interface SnapshotSource {
@@ -97,29 +98,6 @@ async function statementsOf(query: Query, texts: readonly string[]): Promise<rea
 
 const itemsOf = async (query: Query, texts: readonly string[]): Promise<readonly SnapshotItem[]> =>
   (await statementsOf(query, texts)).map((source) => itemOf(source));
-
-/** Fails unless the node has got the same definitions. Only a restored cluster has another role, its own for applications. */
-async function proofOf(query: Query, application: string): Promise<SnapshotItem> {
-  await query('SET quote_all_identifiers = off');
-  const [wanted = {}] = await query(`
-    SELECT coalesce(json_agg(json_build_array(name, common, detail)), '[]')::text AS lines, current_setting('server_version_num') AS version,
-           (SELECT array_agg(rolname)::text FROM pg_authid) AS roles FROM (${selectDigests(application)}) AS lines`);
-  const given = (name: string): string => quoteText(textOf(wanted, name));
-  const detail = (text: string): string =>
-    `CASE WHEN current_setting('server_version_num') = ${given('version')} THEN ${text} ELSE '' END`;
-  return block([
-    ...Object.entries(describingSettings).map(
-      ([name, value]) => `PERFORM set_config(${quoteText(name)}, ${quoteText(value)}, true)`,
-    ),
-    `DECLARE differing text := (
-       SELECT min(name) FROM (SELECT line ->> 0 AS name, line ->> 1 AS common, ${detail('line ->> 2')} AS detail, true AS is_wanted
-                                FROM json_array_elements(${given('lines')}) AS line) AS wanted
-         FULL JOIN (SELECT name, common, ${detail('detail')} AS detail, true AS is_made FROM (${selectDigests(application)}) AS lines
-                     WHERE role IS NULL OR role = ANY (${given('roles')})) AS made USING (name, common, detail)
-        WHERE is_wanted IS NULL OR is_made IS NULL);
-     BEGIN IF differing IS NOT NULL THEN RAISE object_not_in_prerequisite_state USING MESSAGE = 'the snapshot does not give the same ' || differing; END IF; END`,
-  ]);
-}
 
 /** A dump shows them like tables on shards. */
 async function refuseLocalTables(query: Query, database: string): Promise<void> {

@@ -2,6 +2,7 @@ import { shownTables } from '../../../../base/core/parameters/table-name.ts';
 import { restoreViolation } from '../restore/choose-backup.ts';
 import { textOf, type Sql } from '../../../../control/catalog/database/sql.ts';
 import { definitionLogTable } from '../../../../control/catalog/logs/cluster-logs.ts';
+import { isCompacted } from '../../../../control/catalog/logs/compaction.ts';
 import { KlusterError, violationsError } from '../../../../base/core/errors/kluster-error.ts';
 import { clusterId } from '../../../../base/core/ids.ts';
 import { quoteIdentifier } from '../../../../base/engines/mysql/session/quote.ts';
@@ -73,9 +74,13 @@ export async function requireKnownTables(
 }
 
 async function isInLog(sql: Sql, cluster: string, table: string): Promise<boolean> {
+  // A backup may have a table that only the replaced entries have named.
+  const log = quoteIdentifier(definitionLogTable(cluster));
+  if ((await sql.rows(`SELECT 1 FROM ${log} WHERE ${isCompacted} LIMIT 1`, [], () => true)).length > 0)
+    return true;
   const written = table.replaceAll('"', '""');
   const statements = await sql.rows(
-    `SELECT CONCAT(objname, ' ', sql_src) AS text FROM ${quoteIdentifier(definitionLogTable(cluster))}
+    `SELECT CONCAT(objname, ' ', sql_src) AS text FROM ${log}
       WHERE objname = ? OR LOCATE(?, CONVERT(sql_src USING utf8mb4) COLLATE utf8mb4_0900_ai_ci) > 0 LIMIT ?`,
     [table, written, String(mostStatements)],
     (row) => textOf(row, 'text'),

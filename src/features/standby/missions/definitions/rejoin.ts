@@ -56,7 +56,9 @@ async function lostTokens(context: Context, id: ClusterId): Promise<ReadonlySet<
   );
   const peer = await peerOf(context, await sideNow(context, id));
   const known = new Set((await peer.call(definitionCall, { tokens }, context.signal)).tokens);
-  return new Set(tokens.filter((token) => !known.has(token)));
+  // The logs are equal up to the newest common one, although each side may have compacted what is before it.
+  const common = tokens.findIndex((token) => known.has(token));
+  return new Set(common < 0 ? tokens : tokens.slice(0, common));
 }
 
 function statementsOf(context: Context, id: ClusterId, lost: ReadonlySet<string>): Promise<LostDefinitions> {

@@ -3,6 +3,7 @@ import type { ClusterId } from '../../../../base/core/ids.ts';
 import { colonAddress, isInUse, type HostPort } from '../../../../base/core/model.ts';
 import type { ClusterView, Side, SideView } from '../../../../base/core/pairs/side.ts';
 import type { Scope } from './sides.ts';
+import { definitionStates } from '../../../../control/catalog/logs/definition-states.ts';
 
 const addressOf = ({ hostaddr, port }: HostPort): HostPort => ({ hostaddr, port });
 
@@ -16,6 +17,7 @@ export async function clusterView({ services, signal }: Scope, id: ClusterId): P
       throw new KlusterError('cluster_not_found', `there is no cluster ${String(id)}`);
     const nodes = (await catalog.storageNodes.list(sql, { clusterId: id })).filter(isInUse);
     const comps = await catalog.computeNodes.list(sql, { clusterId: id });
+    const minors = (await definitionStates(sql, id)).map(({ version }) => Number(version.split('.')[1]));
     return {
       cluster: id,
       clusterName: cluster.name,
@@ -25,6 +27,7 @@ export async function clusterView({ services, signal }: Scope, id: ClusterId): P
       managers: [...apis],
       authority: certificates.authority.trusted,
       postgres: [...new Set(comps.flatMap((comp) => liveness.instance(comp)?.engineVersion ?? []))],
+      ...(minors.length > 0 && { extensionMinor: Math.min(...minors) }),
       shards: (await catalog.shards.list(sql, id)).map((shard) => {
         const own = nodes.filter(({ shardId }) => shardId === shard.id);
         const primary = own.find(({ memberState }) => memberState === 'source');
