@@ -110,3 +110,8 @@ CREATE FUNCTION kluster.begin_trial(topology text) RETURNS void
 CREATE FUNCTION kluster.try_item(role text, shard integer, source text) RETURNS void
 	AS 'MODULE_PATHNAME', 'kluster_try_item' LANGUAGE C STRICT VOLATILE;
 REVOKE ALL ON FUNCTION kluster.begin_trial, kluster.try_item FROM PUBLIC;
+
+-- src/definitions/views/view_format.c
+CREATE FUNCTION kluster.view_digest(regclass) RETURNS bigint
+	AS 'MODULE_PATHNAME', 'kluster_view_digest' LANGUAGE C STRICT VOLATILE;
+REVOKE ALL ON FUNCTION kluster.view_digest FROM PUBLIC;

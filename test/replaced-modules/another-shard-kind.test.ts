@@ -7,7 +7,7 @@ import { KnownServers } from '../../src/control/catalog/trust/known-servers.ts';
 import { nothingOutside } from '../../src/control/catalog/nodes/metadata-cluster.ts';
 import { NodeAccess } from '../../src/control/catalog/node-access.ts';
 import type { OpenShardKind } from '../../src/control/catalog/shard-kinds/sources.ts';
-import { AgentClients } from '../../src/base/client/agent.ts';
+import { AgentClients } from '../../src/base/client/agent-clients.ts';
 import { instanceId, machineId, storageNodeId } from '../../src/base/core/ids.ts';
 import type { StorageNode } from '../../src/base/core/model.ts';
 import { WatchMetrics } from '../../src/control/ha/watch/watch-metrics.ts';

@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Credential } from '../catalog/trust/credentials.ts';
 import type { OperationHost } from '../../base/client/agent-operation.ts';
-import type { AgentClients } from '../../base/client/agent.ts';
+import type { AgentClients } from '../../base/client/agent-clients.ts';
 import type { AgentDescription, InstanceView, MachineRoom } from '../../base/core/agent-protocol.ts';
 import type { InstanceId, JobId, ShardId, StorageNodeId } from '../../base/core/ids.ts';
 import type { JsonObject } from '../../base/core/json.ts';

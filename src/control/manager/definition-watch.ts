@@ -20,6 +20,7 @@ import {
   entriesWorthSnapshot,
   storeSnapshotOf,
 } from '../missions/clusters/refresh-snapshot.ts';
+import { withDeadline } from '../../base/core/abort.ts';
 
 const refreshMs = 3000;
 /** In ms. A look asks no server unless something is due. */
@@ -29,6 +30,8 @@ const afterDdlMs = 120_000;
 const quietMs = 3_600_000;
 /** A large schema is read for at most this part of the time. */
 const timeShare = 0.02;
+/** In ms; below the default of `kluster.ddl_lock_timeout`, so that the waiting DDL does not fail. */
+const longestHoldMs = 20_000;
 const jobDelays = { firstDelayMs: 60_000, maximumDelayMs: 12 * 3_600_000 };
 
 interface Watched {
@@ -150,8 +153,10 @@ export class DefinitionWatch {
       watched.disturbedAt ??= performance.now();
       if (performance.now() - watched.disturbedAt < this.#snapshotMs) throw error;
       watched.disturbedAt = null;
-      const [services, { signal }] = [this.#services, check];
-      await storeSnapshotAlone({ services, signal }, await definedNodes(services.catalog, id, signal));
+      const services = this.#services;
+      await withDeadline(longestHoldMs, check.signal, async (signal) =>
+        storeSnapshotAlone({ services, signal }, await definedNodes(services.catalog, id, signal)),
+      );
     }
   }
 

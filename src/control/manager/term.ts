@@ -6,7 +6,7 @@ import type { MetadataDatabase } from '../catalog/database/database.ts';
 import { listenForChanges } from '../catalog/database/listener.ts';
 import { giveMissingAccess } from '../catalog/missing-access.ts';
 import type { OutsideRecord } from '../catalog/outside-record.ts';
-import { AgentClients } from '../../base/client/agent.ts';
+import { AgentClients } from '../../base/client/agent-clients.ts';
 import { errorText, KlusterError } from '../../base/core/errors/kluster-error.ts';
 import { colonAddress, sameAddress, type HostPort, type Shard } from '../../base/core/model.ts';
 import type { Topology } from '../../base/core/api/replay-topology.ts';

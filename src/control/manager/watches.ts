@@ -4,7 +4,7 @@ import type { Catalog } from '../catalog/catalog.ts';
 import type { Credential } from '../catalog/trust/credentials.ts';
 import type { InstallationAuthority } from '../catalog/trust/installation-authority.ts';
 import type { KnownServers } from '../catalog/trust/known-servers.ts';
-import type { AgentClients } from '../../base/client/agent.ts';
+import type { AgentClients } from '../../base/client/agent-clients.ts';
 import type { KlusterError } from '../../base/core/errors/kluster-error.ts';
 import { metadataShardId, type JobId } from '../../base/core/ids.ts';
 import type { Shard, StorageNode } from '../../base/core/model.ts';

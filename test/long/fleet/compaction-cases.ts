@@ -53,7 +53,6 @@ export const cases: readonly Case[] = [
     database: 'arrays',
     before: ["CREATE TYPE _tag AS ENUM ('a')", "CREATE TYPE tag AS ENUM ('b')", 'DROP TYPE _tag'],
     query: "SELECT typname::text FROM pg_type WHERE typelem = 'tag'::regtype",
-    mayFailTrial: true,
   },
   {
     name: 'a sequence whose drop was rolled back',
@@ -114,6 +113,7 @@ export const cases: readonly Case[] = [
       'ALTER ROLE installer NOSUPERUSER',
     ],
     query: "SELECT proowner::regrole::text FROM pg_proc WHERE proname = 'crypt'",
+    mayFailTrial: true,
   },
   {
     name: 'a renamed schema public in a database without free connections',

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import type { Agent } from '../../../src/agent/agent.ts';
 import { Catalog } from '../../../src/control/catalog/catalog.ts';
-import { AgentClients } from '../../../src/base/client/agent.ts';
+import { AgentClients } from '../../../src/base/client/agent-clients.ts';
 import type { Account, InstanceView } from '../../../src/base/core/agent-protocol.ts';
 import { instanceId, type ClusterId, type MachineId } from '../../../src/base/core/ids.ts';
 import type { MachineType } from '../../../src/base/core/model.ts';

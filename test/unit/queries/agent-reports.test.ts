@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { expect, it, onTestFinished } from 'vitest';
-import { AgentClients } from '../../../src/base/client/agent.ts';
+import { AgentClients } from '../../../src/base/client/agent-clients.ts';
 import type { AgentPlace } from '../../../src/base/core/model.ts';
 import { agentReports } from '../../../src/control/queries/agent-reports.ts';
 

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "access/sysattr.h"
+#include "access/table.h"
 #include "access/tableam.h"
 #include "catalog/catalog.h"
 #include "catalog/namespace.h"
@@ -27,6 +28,8 @@
 #include "definitions/log/ddl_store.h"
 #include "definitions/views/view_format.h"
 #include "types/value.h"
+
+PG_FUNCTION_INFO_V1(kluster_view_digest);
 
 #define PART_BYTES (256 * 1024)
 
@@ -118,7 +121,8 @@ output_for(Relation view, Form_pg_attribute column)
 	bool is_varlena;
 
 	getTypeOutputInfo(column->atttypid, &function, &is_varlena);
-	if (function == F_OIDOUT && shows_table_oid(view, column->attnum) && !kluster_store_has_nodes_before(9))
+	if (function == F_OIDOUT && shows_table_oid(view, column->attnum) &&
+		(!IsUnderPostmaster || !kluster_store_has_nodes_before(9)))
 		return F_REGCLASSOUT;
 	/* The name alone may fit several functions, and xml_out() drops the declaration. */
 	return function == F_REGPROCOUT ? F_REGPROCEDUREOUT : function == F_XML_OUT ? F_TEXTOUT : function;
@@ -146,9 +150,8 @@ text_of(FmgrInfo *output, Datum value)
 }
 
 static void
-put_row(Writer *writer, TupleTableSlot *slot, FmgrInfo *outputs)
+put_row(void *writer, TupleTableSlot *slot, FmgrInfo *outputs)
 {
-	slot_getallattrs(slot);
 	put_mark(writer, ROW);
 	for (int i = 0; i < slot->tts_tupleDescriptor->natts; i++)
 	{
@@ -160,8 +163,8 @@ put_row(Writer *writer, TupleTableSlot *slot, FmgrInfo *outputs)
 	}
 }
 
-void
-kluster_write_view_parts(Relation view, Tuplestorestate *parts)
+static void
+for_each_row(Relation view, void (*take)(void *state, TupleTableSlot *slot, FmgrInfo *outputs), void *state)
 {
 	TupleDesc columns = RelationGetDescr(view);
 	FmgrInfo *outputs = palloc(columns->natts * sizeof(FmgrInfo));
@@ -171,10 +174,8 @@ kluster_write_view_parts(Relation view, Tuplestorestate *parts)
 	/* From the first page, so that the copies have the order of this one. */
 	TableScanDesc scan = table_beginscan_strat(view, snapshot, 0, NULL, true, false);
 	TupleTableSlot *slot = table_slot_create(view, NULL);
-	Writer writer = {.parts = parts};
 	int level = fix_settings();
 
-	initStringInfo(&writer.part);
 	for (int i = 0; i < columns->natts; i++)
 		fmgr_info(output_for(view, TupleDescAttr(columns, i)), &outputs[i]);
 	while (table_scan_getnextslot(scan, ForwardScanDirection, slot))
@@ -182,18 +183,62 @@ kluster_write_view_parts(Relation view, Tuplestorestate *parts)
 		MemoryContext caller = MemoryContextSwitchTo(scratch);
 
 		CHECK_FOR_INTERRUPTS();
-		put_row(&writer, slot, outputs);
+		slot_getallattrs(slot);
+		take(state, slot, outputs);
 		MemoryContextSwitchTo(caller);
 		MemoryContextReset(scratch);
 	}
-	put_mark(&writer, END);
-	end_part(&writer);
 	AtEOXact_GUC(false, level);
 	ExecDropSingleTupleTableSlot(slot);
 	table_endscan(scan);
 	UnregisterSnapshot(snapshot);
 	MemoryContextDelete(scratch);
+}
+
+void
+kluster_write_view_parts(Relation view, Tuplestorestate *parts)
+{
+	Writer writer = {.parts = parts};
+
+	initStringInfo(&writer.part);
+	for_each_row(view, put_row, &writer);
+	put_mark(&writer, END);
+	end_part(&writer);
 	pfree(writer.part.data);
+}
+
+static void
+add_row_hash(void *sum, TupleTableSlot *slot, FmgrInfo *outputs)
+{
+	uint64 hash = 0;
+
+	for (int i = 0; i < slot->tts_tupleDescriptor->natts; i++)
+	{
+		Datum value = slot->tts_values[i];
+		bool is_blank = slot->tts_isnull[i] ||
+						(outputs[i].fn_oid == F_REGCLASSOUT && is_local_relation(DatumGetObjectId(value)));
+		const char *text = is_blank ? "" : text_of(&outputs[i], value);
+
+		hash = hash_bytes_extended((const unsigned char *) text, (int) strlen(text), hash);
+	}
+	*(uint64 *) sum += hash;
+}
+
+/*
+ * Equal on nodes whose copies have the same rows; NULL if the view is not populated. A query would not do: its planner runs the
+ * functions in the view's indexes with the rights of the caller.
+ */
+Datum
+kluster_view_digest(PG_FUNCTION_ARGS)
+{
+	Relation view = table_open(PG_GETARG_OID(0), AccessShareLock);
+	uint64 sum = 0;
+
+	fcinfo->isnull = view->rd_rel->relkind != RELKIND_MATVIEW || !RelationIsPopulated(view);
+	if (!fcinfo->isnull)
+		for_each_row(view, add_row_hash, &sum);
+	table_close(view, AccessShareLock);
+	PG_RETURN_INT64((int64) sum);
 }
 
 typedef struct Reader

@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import type { FailureOnset } from '../../catalog/failovers.ts';
 import type { JobId } from '../../../base/core/ids.ts';
 import type { JobSubmission } from '../../jobs/directory.ts';
-import type { AgentClients } from '../../../base/client/agent.ts';
+import type { AgentClients } from '../../../base/client/agent-clients.ts';
 import type { FaultPoint } from '../../jobs/fault-points.ts';
 import type { ShardContext } from './shard-context.ts';
 

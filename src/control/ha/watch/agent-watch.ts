@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import type { Catalog } from '../../catalog/catalog.ts';
-import type { AgentClients } from '../../../base/client/agent.ts';
+import type { AgentClients } from '../../../base/client/agent-clients.ts';
 import type { AgentEvent, InstanceView } from '../../../base/core/agent-protocol.ts';
 import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { colonAddress, type AgentPlace, type StorageNode } from '../../../base/core/model.ts';

@@ -4,7 +4,7 @@ import type { ServerToProve } from '../../catalog/trust/certificates.ts';
 import type { Credential } from '../../catalog/trust/credentials.ts';
 import type { InstallationAuthority } from '../../catalog/trust/installation-authority.ts';
 import { verifiedBy, type KnownServers } from '../../catalog/trust/known-servers.ts';
-import type { AgentClients } from '../../../base/client/agent.ts';
+import type { AgentClients } from '../../../base/client/agent-clients.ts';
 import { withDeadline } from '../../../base/core/abort.ts';
 import { errorText } from '../../../base/core/errors/kluster-error.ts';
 import { metadataClusterId, type ShardId } from '../../../base/core/ids.ts';

@@ -1,6 +1,6 @@
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { ShardKind } from '../../catalog/shard-records.ts';
-import type { AgentClients } from '../../../base/client/agent.ts';
+import type { AgentClients } from '../../../base/client/agent-clients.ts';
 import { withDeadline } from '../../../base/core/abort.ts';
 import { errorText } from '../../../base/core/errors/kluster-error.ts';
 import { groupBy } from '../../../base/core/group-by.ts';

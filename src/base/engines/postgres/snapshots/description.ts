@@ -67,6 +67,7 @@ const catalogs: Readonly<Record<string, Catalog>> = {
               FROM pg_attribute WHERE attrelid = o.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum)`,
     detail: `CASE WHEN relkind IN ('i', 'I') THEN pg_get_indexdef(oid) WHEN relkind = 'p' THEN pg_get_partkeydef(oid)
                   WHEN relkind IN ('v', 'm') THEN pg_get_viewdef(oid) END, pg_get_expr(relpartbound, 0), relreplident,
+      CASE WHEN relkind IN ('i', 'I') THEN ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = o.oid ORDER BY attnum) END,
              ARRAY(SELECT one FROM unnest(reloptions) AS one WHERE one !~ '^shard=' ORDER BY 1)`,
     rights: ['relacl', `(CASE relkind WHEN 'S' THEN 's' ELSE 'r' END)::"char"`, 'relowner'],
   },
@@ -79,13 +80,14 @@ const catalogs: Readonly<Record<string, Catalog>> = {
   pg_proc: {
     where: "NOT EXISTS (SELECT FROM pg_depend WHERE (classid, objid, deptype) = (o.tableoid, o.oid, 'i'))",
     common: 'prokind, prosecdef, provolatile, proisstrict, prorettype::regtype, md5(prosrc)',
-    detail: `pg_get_function_arguments(oid), pg_get_function_sqlbody(oid), proparallel, proleakproof,
+    detail: `pg_get_function_arguments(oid), pg_get_function_sqlbody(oid), proparallel, proleakproof, procost, prorows,
              ARRAY(SELECT translate(one, '" ', '') FROM unnest(proconfig) AS one WHERE one !~ '^kluster.default_shard='),
              (SELECT row(aggtransfn, aggfinalfn, agginitval) FROM pg_aggregate WHERE aggfnoid = o.oid)`,
     rights: ['proacl', "'f'", 'proowner'],
   },
   pg_type: {
-    where: "NOT EXISTS (SELECT FROM pg_depend WHERE (classid, objid, deptype) = (o.tableoid, o.oid, 'i'))",
+    where: `(NOT EXISTS (SELECT FROM pg_depend WHERE (classid, objid, deptype) = (o.tableoid, o.oid, 'i'))
+      OR typtype = 'c' AND ${sorted('typacl::text[]')} <> ${sorted("acldefault('T', typowner)::text[]")} AND typacl IS NOT NULL)`,
     common: `typtype, typnotnull, format_type(typbasetype, typtypmod),
              ARRAY(SELECT row(enumlabel, enumsortorder, stored) FROM pg_enum LEFT JOIN kluster.enum_labels ON value = pg_enum.oid
                     WHERE enumtypid = o.oid ORDER BY enumsortorder)`,
@@ -108,12 +110,19 @@ const catalogs: Readonly<Record<string, Catalog>> = {
     detail: `extversion, (SELECT count(*) FROM pg_depend WHERE (refclassid, refobjid, deptype) = (o.tableoid, o.oid, 'e'))`,
     where: "extname <> 'kluster'",
   },
-  pg_operator: { where: 'oprcode <> 0', common: 'oprcode::regprocedure' },
+  pg_operator: {
+    where: 'oprcode <> 0',
+    common: 'oprcode::regprocedure',
+    detail: 'oprrest, oprjoin, oprcanhash, oprcanmerge',
+  },
   pg_cast: { common: 'castfunc::regprocedure, castcontext' },
   pg_collation: { common: 'collprovider, collisdeterministic' },
   pg_conversion: { detail: needs },
   pg_opclass: { detail: needs },
-  pg_opfamily: {},
+  pg_opfamily: {
+    detail:
+      '(SELECT count(*) FROM pg_amop WHERE amopfamily = o.oid), (SELECT count(*) FROM pg_amproc WHERE amprocfamily = o.oid)',
+  },
   pg_am: { common: 'amhandler' },
   pg_language: { common: 'lanpltrusted', rights: ['lanacl', "'l'", 'lanowner'] },
   pg_transform: {},

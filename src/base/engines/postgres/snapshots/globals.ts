@@ -33,6 +33,9 @@ export const firstQueries = (application: string): readonly string[] => [
                  rolname, concat_ws(' ', ${attributes.join(', ')}), rolconnlimit, rolpassword, 'VALID UNTIL ' || quote_literal(rolvaliduntil),
                  shobj_description(oid, 'pg_authid')) AS source
      FROM ${roles} ORDER BY oid`,
+  `SELECT format('COMMENT ON ROLE %I IS %L', rolname, description) AS source
+     FROM pg_authid JOIN pg_shdescription ON (classoid, objoid) = (pg_authid.tableoid, oid) WHERE rolname ~ '^pg_'`,
+
   // Since PostgreSQL 16 only the grantor can revoke a membership, and needs the admin option first.
   `SELECT format('GRANT %s TO %s %s', roleid::regrole, member::regrole,
                  CASE WHEN options ? 'set_option' THEN format('WITH ADMIN %s, INHERIT %s, SET %s GRANTED BY %s', admin_option::text,

@@ -58,6 +58,10 @@ export const selectCorrections = `
                      FROM own, pg_database WHERE datname = current_database()$$, extowner::regrole, extname)
     FROM pg_extension WHERE extowner >= 16384`;
 
+const arrayTypes = `pg_type AS own JOIN pg_type AS element ON element.typarray = own.oid
+   WHERE own.oid >= 16384 AND NOT pg_is_other_temp_schema(own.typnamespace)`;
+const usualArrayName = "('_' || element.typname)::name";
+
 /** PL/pgSQL, in this order. */
 export const markQueries: readonly string[] = [
   // A restore has given the table another shard number.
@@ -94,6 +98,33 @@ export const markQueries: readonly string[] = [
   `SELECT format('COMMENT ON CONSTRAINT %I ON %s IS %L', conname, conrelid::regclass, description) AS source
      FROM pg_constraint JOIN pg_description ON (classoid, objoid) = (pg_constraint.tableoid, oid)
     WHERE NOT conislocal AND NOT pg_is_other_temp_schema(connamespace)`,
+  // An index keeps the former name of a renamed column, and later partitions and LIKE name their indexes by it.
+  `SELECT format($$UPDATE pg_attribute SET attname = 'kluster$' || attnum WHERE attrelid = %1$L::regclass;
+                   UPDATE pg_attribute SET attname = (%2$L::name[])[attnum] WHERE attrelid = %1$L::regclass$$,
+                 indexrelid::regclass, array_agg(own.attname ORDER BY own.attnum)) AS source
+     FROM pg_index JOIN pg_class ON oid = indexrelid JOIN pg_attribute AS own ON own.attrelid = indexrelid
+     LEFT JOIN pg_attribute AS indexed ON (indexed.attrelid, indexed.attnum) = (indrelid, indkey[own.attnum - 1])
+    WHERE indexrelid >= 16384 AND relpersistence <> 't' AND (indisvalid OR relkind = 'I')
+    GROUP BY indexrelid HAVING bool_or(own.attname IS DISTINCT FROM indexed.attname)`,
+
+  // Where the usual name of an array type was taken, its name depends on the history.
+  `SELECT format($$UPDATE pg_type SET typname = 'kluster$' || oid WHERE oid IN (SELECT own.oid FROM ${arrayTypes});
+                   UPDATE pg_type AS own SET typname = coalesce((SELECT value::name FROM json_each_text(%L) WHERE key::regtype = element.oid), ${usualArrayName})
+                     FROM pg_type AS element WHERE element.typarray = own.oid AND own.typname = 'kluster$' || own.oid$$,
+                 json_object_agg(element.oid::regtype::text, own.typname)) AS source
+     FROM ${arrayTypes} AND own.typname <> ${usualArrayName} HAVING count(*) > 0`,
+
+  // pg_dump takes what initdb has made for granted, also for a schema that has lost or got the name public.
+  `SELECT 'COMMENT ON SCHEMA public IS NULL' AS source
+     FROM pg_namespace LEFT JOIN pg_description ON (classoid, objoid) = (pg_namespace.tableoid, oid) WHERE nspname = 'public' AND description IS NULL`,
+  `SELECT format('GRANT %s ON %s TO %s %s', privilege_type, name, CASE WHEN grantee = 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,
+                 CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END) AS source
+     FROM (SELECT 'SCHEMA ' || oid::regnamespace, (aclexplode(nspacl)).* FROM pg_namespace WHERE oid = 2200 AND nspname <> 'public'
+           UNION ALL SELECT * FROM (
+             SELECT 'SCHEMA information_schema', (aclexplode(nspacl)).* FROM pg_namespace WHERE nspname = 'information_schema'
+             UNION ALL SELECT oid::regclass::text, (aclexplode(relacl)).* FROM pg_class WHERE relnamespace = to_regnamespace('information_schema')
+           ) AS standard WHERE grantee NOT IN (0, 10)) AS granted (name)`,
+
   `SELECT $$DELETE FROM pg_depend AS d WHERE ${isMark}$$ AS source`,
   `SELECT format('INSERT INTO pg_depend VALUES (%s, %s, %s, %s, %s, %s, %L)', classid, ${address('classid', 'objid')}, objsubid,
                  refclassid, ${address('refclassid', 'refobjid')}, refobjsubid, deptype) AS source

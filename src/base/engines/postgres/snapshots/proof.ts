@@ -38,26 +38,33 @@ async function sameLines(query: Query, lines: string): Promise<string> {
     BEGIN IF differing IS NOT NULL THEN ${failure('differing')}; END IF; END`;
 }
 
+/** initdb makes PL/pgSQL last. Kluster's objects follow, and have low OIDs too unless an update has made them. */
+const lastBuiltIn = "(SELECT oid FROM pg_language WHERE lanname = 'plpgsql')";
+
 /** The rows that belong to an object: their catalog, and the class and the OID of the object. */
 const rowsOfObjects: readonly (readonly [string, string, string])[] = [
   ...describedCatalogs.map((catalog) => [catalog, 'tableoid', 'oid'] as const),
   ['pg_attribute', "'pg_class'::regclass", 'attrelid'],
   ['pg_rewrite', "'pg_class'::regclass", 'ev_class'],
   ['pg_ts_config_map', "'pg_ts_config'::regclass", 'mapcfg'],
+  ['pg_amop', "'pg_opfamily'::regclass", 'amopfamily'],
+  ['pg_amproc', "'pg_opfamily'::regclass", 'amprocfamily'],
   ['pg_description', 'classoid', 'objoid'],
 ];
 
 /**
- * Built-in objects with rows that are younger than PL/pgSQL, which initdb makes last. The others may differ between minor versions.
+ * Built-in objects with rows that are younger than those of initdb. The others may differ between minor versions.
  * Kluster's script changes the functions that it supports.
  */
 const selectChanged = `
   SELECT coalesce(json_agg(address), '[]')::text AS addresses FROM (
     SELECT class, id FROM (${rowsOfObjects
-      .map(([catalog, of, id]) => `SELECT ${of}::oid, ${id}, xmin FROM ${catalog} WHERE ${id} < 16384`)
+      .map(
+        ([catalog, of, id]) => `SELECT ${of}::oid, ${id}, xmin FROM ${catalog} WHERE ${id} <= ${lastBuiltIn}`,
+      )
       .join(' UNION ALL ')}) AS parts (class, id, made)
-     WHERE made::text::bigint > (SELECT min(xmin::text::bigint) FROM pg_depend WHERE deptype = 'e' AND objid < 16384)
-    EXCEPT SELECT tableoid, oid FROM pg_proc WHERE prosupport::oid >= 16384) AS changed,
+     WHERE made::text::bigint > (SELECT min(xmin::text::bigint) FROM pg_depend WHERE deptype = 'e' AND objid = ${lastBuiltIn})
+    EXCEPT SELECT tableoid, oid FROM pg_proc WHERE prosupport::oid > ${lastBuiltIn}) AS changed,
     pg_identify_object_as_address(class, id, 0) AS address
    WHERE type <> 'toast table' AND class <> 'pg_database'::regclass`;
 
@@ -70,7 +77,7 @@ const selectCounts = [
 ]
   .map(
     ([catalog, , id]) =>
-      `SELECT 'built-in rows of ${catalog} by ${id}', NULL, count(*)::text, '', '' FROM ${catalog} WHERE ${id} < 16384`,
+      `SELECT 'built-in rows of ${catalog} by ${id}', NULL, count(*)::text, '', '' FROM ${catalog} WHERE ${id} <= ${lastBuiltIn}`,
   )
   .join(' UNION ALL ');
 
@@ -97,27 +104,17 @@ async function sameGivenObjects(query: Query): Promise<string> {
 
 /**
  * The shards have the rows of a materialized view as the text of its last refresh. That of users' types and of object names may mean
- * something else since. An object that only one node has is a number on the others.
+ * something else since. A view stays empty if a later entry of the log has replaced its rows.
  */
-const selectViewDigests = String.raw`
-  SELECT relid::regclass::text AS name, format('SELECT concat(sum(hashtextextended(concat(%s) COLLATE "C", 0))) AS digest FROM %s',
-           'ROW(' || string_agg(format(CASE WHEN atttypid >= 16384 THEN '%I' ELSE $$regexp_replace(concat(%I), '^(\d+|pg_t(emp|oast).*)$', '')$$ END, attname),
-                                ', ' ORDER BY attnum) || ')', relid::regclass) AS text
-    FROM kluster.view_contents JOIN pg_class ON oid = relid JOIN pg_attribute ON attrelid = relid
-   WHERE relispopulated AND (atttypid >= 16384 OR atttypid::regtype::text ~ '^(reg|aclitem)') GROUP BY relid`;
+const selectViewChecks = `
+  SELECT format($$IF kluster.view_digest(%1$L) <> %2$L THEN ${failure("'rows of ' || %1$L")}; END IF$$,
+                relid::regclass, kluster.view_digest(relid)) AS source
+    FROM kluster.view_contents WHERE EXISTS (SELECT FROM pg_attribute
+      WHERE attrelid = relid AND attnum > 0 AND (atttypid >= 16384 OR atttypid::regtype::text ~ '^(reg|aclitem|oid$)'))`;
 
-/** PL/pgSQL. A view stays empty if a later entry of the log has replaced its rows. */
-async function sameViewRows(query: Query): Promise<readonly string[]> {
-  const checks: string[] = [];
-  for (const view of await query(selectViewDigests)) {
-    const [name, text] = [quoteText(textOf(view, 'name')), textOf(view, 'text')];
-    const [wanted = {}] = await query(text);
-    checks.push(`DECLARE made text; BEGIN
-      IF (SELECT relispopulated FROM pg_class WHERE oid = ${name}::regclass) THEN EXECUTE ${quoteText(text)} INTO made; END IF;
-      IF made <> ${quoteText(textOf(wanted, 'digest'))} THEN ${failure(`'rows of ' || ${name}`)}; END IF; END`);
-  }
-  return checks;
-}
+/** A node that loads such a snapshot is as little a proof of what the log says as its source. */
+const markAsChanged =
+  "INSERT INTO kluster.ddl_progress VALUES ('local', 2) ON CONFLICT (scope) DO UPDATE SET op_id = 2";
 
 export async function proofOf(query: Query, application: string): Promise<SnapshotItem> {
   await query('SET quote_all_identifiers = off');
@@ -129,7 +126,8 @@ export async function proofOf(query: Query, application: string): Promise<Snapsh
       ),
       await sameLines(query, selectDescription(application)),
       await sameGivenObjects(query),
-      ...(await sameViewRows(query)),
+      ...(await query(selectViewChecks)).map((row) => textOf(row, 'source')),
+      ...changes.map(() => markAsChanged),
     ],
     changes.length > 0 ? proofNotes.byHand : proofNotes.plain,
   );
