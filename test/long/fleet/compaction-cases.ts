@@ -133,7 +133,8 @@ export const cases: readonly Case[] = [
       'CREATE SCHEMA public',
       'CREATE EXTENSION hstore SCHEMA pg_catalog',
     ],
-    query: "SELECT nspacl::text, nspowner::regrole::text FROM pg_namespace WHERE nspname = 'public'",
+    query:
+      "SELECT coalesce(nspacl, acldefault('n', nspowner))::text, nspowner::regrole::text FROM pg_namespace WHERE nspname = 'public'",
   },
   {
     name: 'a materialized view with the OID of a renamed table',

@@ -47,6 +47,9 @@ interface Catalog {
   readonly rights?: readonly [string, string, string];
 }
 
+/** The OID of the schema that initdb names `public`. */
+export const publicSchema = '2200';
+
 const isHome = "current_database() = 'postgres'";
 const needs = `ARRAY(SELECT DISTINCT ${named('refclassid', 'refobjid')} FROM pg_depend WHERE (classid, objid) = (o.tableoid, o.oid) ORDER BY 1)`;
 
@@ -161,7 +164,7 @@ const selectObjects = (isChosen: Choice): string =>
 
 const isOfUsers: Choice = (catalog) => {
   const isPredefined =
-    { pg_namespace: "nspname = 'public'", pg_database: "datname = 'postgres'" }[catalog] ?? 'false';
+    { pg_namespace: `o.oid = ${publicSchema}`, pg_database: "datname = 'postgres'" }[catalog] ?? 'false';
   return `(o.oid >= 16384 OR ${isPredefined}) AND (o.tableoid, o.oid) NOT IN (TABLE left_out)`;
 };
 

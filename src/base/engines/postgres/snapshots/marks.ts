@@ -1,4 +1,4 @@
-import { isMark, madeOnDemand } from './description.ts';
+import { isMark, madeOnDemand, publicSchema } from './description.ts';
 
 /**
  * Queries whose column `source` has statements for a snapshot. They restore what the extension keeps in the catalogs, and no dump
@@ -119,7 +119,7 @@ export const markQueries: readonly string[] = [
      FROM pg_namespace LEFT JOIN pg_description ON (classoid, objoid) = (pg_namespace.tableoid, oid) WHERE nspname = 'public' AND description IS NULL`,
   `SELECT format('GRANT %s ON %s TO %s %s', privilege_type, name, CASE WHEN grantee = 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,
                  CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END) AS source
-     FROM (SELECT 'SCHEMA ' || oid::regnamespace, (aclexplode(nspacl)).* FROM pg_namespace WHERE oid = 2200 AND nspname <> 'public'
+     FROM (SELECT 'SCHEMA ' || oid::regnamespace, (aclexplode(nspacl)).* FROM pg_namespace WHERE oid = ${publicSchema} AND nspname <> 'public'
            UNION ALL SELECT * FROM (
              SELECT 'SCHEMA information_schema', (aclexplode(nspacl)).* FROM pg_namespace WHERE nspname = 'information_schema'
              UNION ALL SELECT oid::regclass::text, (aclexplode(relacl)).* FROM pg_class WHERE relnamespace = to_regnamespace('information_schema')
