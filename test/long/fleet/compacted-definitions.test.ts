@@ -227,6 +227,7 @@ describe('the positions of sequences', () => {
   it('stay for an open transaction, while those of dropped sequences go', async () => {
     await run(restored, 0, ...used('dropped'), 'DROP SEQUENCE dropped');
     expect(await run(restored, 0, "SELECT id FROM kluster.sequences WHERE id LIKE '%.dropped'")).toEqual([]);
+    await run(restored, 0, 'GRANT CREATE ON DATABASE postgres TO copy');
     await withPostgres(await ground.address(restored), AbortSignal.timeout(60_000), async (session) => {
       await session.query('BEGIN; CREATE SCHEMA open_work; CREATE SEQUENCE open_work.pending');
       const next = async (): Promise<string> =>
