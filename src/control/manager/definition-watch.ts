@@ -174,7 +174,8 @@ export class DefinitionWatch {
       applied,
       faults: faultsOf(states),
     });
-    watched.compared = ended();
+    // Without an active node, the entries are still to be looked at.
+    watched.compared = model === undefined ? { ...ended(), applied: watched.compared.applied } : ended();
     if (model === undefined) return;
     for (const state of states.filter((one) => cluster.nodes.some((node) => node.id === one.id))) {
       const text = deviations.find(({ node }) => node.id === state.id)?.text ?? null;
