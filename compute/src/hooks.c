@@ -23,6 +23,7 @@
 #include "parser/analyze.h"
 #include "storage/ipc.h"
 #include "tcop/utility.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/portal.h"
 #include "utils/resowner.h"
@@ -43,8 +44,8 @@
 #include "constraints/deferred_key.h"
 #include "constraints/deferred_trigger.h"
 #include "definitions/log/ddl_replay.h"
-#include "definitions/log/ddl_temporary.h"
 #include "definitions/log/ddl_work.h"
+#include "definitions/replay/ddl_temporary.h"
 #include "definitions/replay/folded_calls.h"
 #include "definitions/roles/lent_rights.h"
 #include "definitions/roles/own_tables.h"
@@ -52,6 +53,7 @@
 #include "definitions/sequences/sequence_session.h"
 #include "definitions/sequences/sequence_store.h"
 #include "definitions/sequences/sequence_support.h"
+#include "definitions/statements/ddl_call.h"
 #include "definitions/statements/ddl_dependencies.h"
 #include "definitions/statements/ddl_hook.h"
 #include "definitions/statements/ddl_isolation.h"
@@ -541,7 +543,8 @@ access_object(ObjectAccessType access, Oid class, Oid object, int column, void *
 	if (access == OAT_DROP && class == RelationRelationId && column == 0)
 	{
 		kluster_note_dropped_view(object);
-		kluster_forget_dropped_sequence(object);
+		if (get_rel_relkind(object) == RELKIND_SEQUENCE && kluster_is_in_cluster())
+			kluster_forget_dropped_sequence(object);
 	}
 	if (access == OAT_POST_CREATE && class == ProcedureRelationId)
 		kluster_invalidate_indexes_with(object);

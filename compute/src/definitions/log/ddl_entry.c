@@ -19,7 +19,7 @@
 #include "base/compat.h"
 #include "definitions/log/ddl_entry.h"
 #include "definitions/log/ddl_session.h"
-#include "definitions/log/ddl_temporary.h"
+#include "definitions/replay/ddl_temporary.h"
 #include "definitions/log/ddl_text.h"
 #include "table/table_shape.h"
 

@@ -19,7 +19,7 @@
 
 #include "base/compat.h"
 #include "definitions/log/ddl_decision.h"
-#include "definitions/log/ddl_temporary.h"
+#include "definitions/replay/ddl_temporary.h"
 #include "definitions/log/ddl_text.h"
 #include "definitions/replay/known_names.h"
 

@@ -34,7 +34,6 @@
 #include "definitions/log/ddl_work.h"
 #include "definitions/sequences/sequence.h"
 #include "definitions/sequences/sequence_store.h"
-#include "definitions/statements/ddl_call.h"
 
 /* Relations that the current definition has created. */
 static List *noted = NIL;
@@ -267,7 +266,6 @@ kluster_sequences_defined(void)
 void
 kluster_forget_dropped_sequence(Oid relid)
 {
-	if (get_rel_relkind(relid) == RELKIND_SEQUENCE && get_rel_persistence(relid) != RELPERSISTENCE_TEMP &&
-		kluster_is_in_cluster())
+	if (kluster_is_shared_sequence(relid))
 		(void) access_store("DELETE FROM kluster.sequences WHERE relid = $1", relid, NULL);
 }

@@ -49,7 +49,7 @@ extern void kluster_forget_creations(void);
  */
 extern void kluster_sequences_defined(void);
 
-/* Call it before any relation is dropped. */
+/* Call it before a sequence is dropped. */
 extern void kluster_forget_dropped_sequence(Oid relid);
 
 #endif

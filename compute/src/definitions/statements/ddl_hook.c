@@ -27,7 +27,7 @@
 #include "definitions/log/ddl_parameter.h"
 #include "definitions/log/ddl_shared.h"
 #include "definitions/log/ddl_snapshot.h"
-#include "definitions/log/ddl_temporary.h"
+#include "definitions/replay/ddl_temporary.h"
 #include "definitions/log/ddl_text.h"
 #include "definitions/log/ddl_work.h"
 #include "definitions/placement/partition_group.h"

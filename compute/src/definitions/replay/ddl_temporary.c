@@ -17,7 +17,7 @@
 #include "utils/syscache.h"
 
 #include "base/compat.h"
-#include "definitions/log/ddl_temporary.h"
+#include "definitions/replay/ddl_temporary.h"
 
 #define TEMPORARY_SCHEMA "pg_temp"
 
