@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
-import { readFile, writeFile } from 'node:fs/promises';
-import { availableParallelism, cpus, totalmem } from 'node:os';
+import { readFile, statfs, writeFile } from 'node:fs/promises';
+import { availableParallelism, cpus, tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { format, resolveConfig } from 'prettier';
@@ -11,6 +11,7 @@ import { percentOfCore, placeOf, sectionOf, withHeadline, withSection, type Run 
 /** The services of an idle machine need less. */
 const mostForeignCores = 0.2;
 const gitDeadlineMs = 30_000;
+const tmpfsType = 0x01021994;
 
 export async function thisMachine(): Promise<string> {
   const [mysql, postgres] = [await findMysql(), await findPostgres()];
@@ -19,6 +20,7 @@ export async function thisMachine(): Promise<string> {
     `${(totalmem() / 2 ** 30).toFixed(0)} GiB`,
     `MySQL ${mysql.version}`,
     `PostgreSQL ${postgres.version}`,
+    ...((await statfs(tmpdir())).type === tmpfsType ? ['data in memory'] : []),
   ].join(', ');
 }
 
