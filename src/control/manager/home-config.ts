@@ -88,8 +88,8 @@ export const homeConfigSchema = Type.Object(
           eventDays: days,
           /** Closed alarms and their messages; default 90. */
           alarmDays: days,
-/** Entries of the DDL logs, which a snapshot then replaces; default 90. */
-definitionDays: days,
+          /** Entries of the DDL logs, which a snapshot then replaces; default 90. */
+          definitionDays: days,
           /** Default: for ever. `kluster up` gives a new home a limit. */
           auditDays: days,
         },

@@ -228,8 +228,7 @@ it(
       `means of each third, after ${transfers.join(' and ')} transfers\n${names.map(course).join('\n')}`,
     );
     const grown = names.filter(
-      (name) =>
-        mean(name, 2) > (allowed[name.split(' ')[0] ?? '']?.(mean(name, 1)) ?? 0),
+      (name) => mean(name, 2) > (allowed[name.split(' ')[0] ?? '']?.(mean(name, 1)) ?? 0),
     );
     expect.soft(grown.map(course)).toEqual([]);
 

@@ -33,6 +33,7 @@ const byTheTimeOfDay = new Set([
   'control/queries/archive-states.ts',
   'control/catalog/history/audit.ts',
   'control/catalog/jobs.ts',
+  'control/catalog/logs/compaction.ts',
   'control/manager/retention.ts',
   'control/ha/act/purge-logs.ts',
   'control/http/rest/agents.ts',
