@@ -9,7 +9,11 @@ import { KlusterError } from '../../src/base/core/errors/kluster-error.ts';
 import type { JsonObject } from '../../src/base/core/json.ts';
 import type { JobJson } from '../../src/base/core/api/rest-types.ts';
 import { ensureHome, homeAt, type Home } from '../../src/control/manager/home.ts';
-import { engineDirectories, writeHomeConfig } from '../../src/control/manager/home-config.ts';
+import {
+  engineDirectories,
+  writeHomeConfig,
+  type HomeConfig,
+} from '../../src/control/manager/home-config.ts';
 import { installationSecret } from '../../src/control/manager/secrets.ts';
 import { endEngines } from './end-engines.ts';
 import {
@@ -19,6 +23,7 @@ import {
   type InstallationLayout,
   type TestMachine,
 } from './installation.ts';
+import { changeConfig } from './managers/change-config.ts';
 import { expectHealthy } from './healthy.ts';
 import { configureLoopback } from './loopback.ts';
 import type { ManagerOrder } from './manager-main.ts';
@@ -155,6 +160,13 @@ export class ProcessInstallation {
   async killManager(): Promise<void> {
     await this.#manager?.kill();
     this.#manager = null;
+  }
+
+  /** Kills the manager, and starts one with these members of `config.json`. */
+  async restartManagerWith(change: Partial<HomeConfig>): Promise<void> {
+    await changeConfig(this.home, change);
+    await this.killManager();
+    await this.startManager();
   }
 
   /** Resolves when the manager has died. */

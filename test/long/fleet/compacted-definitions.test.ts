@@ -5,7 +5,6 @@ import { begunSnapshot } from '../../../src/base/engines/postgres/definitions.ts
 import { numberOf, textOf, type SqlRow, type SqlSession } from '../../../src/base/engines/sql.ts';
 import { definitionLogTable } from '../../../src/control/catalog/logs/cluster-logs.ts';
 import { isCompacted } from '../../../src/control/catalog/logs/compaction.ts';
-import { readHomeConfig, writeHomeConfig } from '../../../src/control/manager/home-config.ts';
 import { storagePath } from '../../support/scratch.ts';
 import { PairGround } from '../../support/standby/local-pair.ts';
 import { timeAfterCommits } from '../../support/time-after-commits.ts';
@@ -147,13 +146,8 @@ async function count(from: string): Promise<number> {
   return numberOf(row, 'n');
 }
 
-async function retain(retention: { definitionDays: number } | { jobDays: number }): Promise<void> {
-  const { installation } = ground;
-  const config = (await readHomeConfig(installation.home)) ?? expect.fail('there is no configuration');
-  await writeHomeConfig(installation.home, { ...config, retention });
-  await installation.killManager();
-  await installation.startManager();
-}
+const retain = (retention: { definitionDays: number } | { jobDays: number }): Promise<void> =>
+  ground.installation.restartManagerWith({ retention });
 
 async function compaction(): Promise<string> {
   if ((await count(`${log} WHERE NOT ${isCompacted}`)) === 0) return 'done';

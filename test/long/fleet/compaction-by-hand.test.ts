@@ -1,18 +1,13 @@
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { definitionLogTable } from '../../../src/control/catalog/logs/cluster-logs.ts';
-import { readHomeConfig, writeHomeConfig } from '../../../src/control/manager/home-config.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 
 let ground: PairGround;
 
 beforeAll(async () => {
   ground = await PairGround.start('127.0.234');
-  const { installation } = ground;
-  const config = (await readHomeConfig(installation.home)) ?? expect.fail('there is no configuration');
-  await writeHomeConfig(installation.home, { ...config, retention: { definitionDays: 4 / 86_400 } });
-  await installation.killManager();
-  await installation.startManager();
+  await ground.installation.restartManagerWith({ retention: { definitionDays: 4 / 86_400 } });
 }, 240_000);
 afterAll(() => ground?.close());
 

@@ -3,7 +3,6 @@ import { AgentClient } from '../../../src/base/client/agent.ts';
 import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
 import { numberOf, type SqlRow } from '../../../src/base/engines/sql.ts';
 import { definitionLogTable } from '../../../src/control/catalog/logs/cluster-logs.ts';
-import { readHomeConfig, writeHomeConfig } from '../../../src/control/manager/home-config.ts';
 import { machineSecret } from '../../../src/control/manager/secrets.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 import { cases, type Case } from './compaction-cases.ts';
@@ -105,12 +104,8 @@ describe('a node made from the compacted log', () => {
     }
     await ground.sql(cluster, 'CREATE VIEW churn AS SELECT 1; DROP VIEW churn;'.repeat(400));
     await probe.change('DELETE FROM kluster_all_ddl_snapshots');
-    const config = (await readHomeConfig(installation.home)) ?? expect.fail('there is no configuration');
-    const retain = async (definitionDays: number): Promise<void> => {
-      await writeHomeConfig(installation.home, { ...config, retention: { definitionDays } });
-      await installation.killManager();
-      await installation.startManager();
-    };
+    const retain = (definitionDays: number): Promise<void> =>
+      installation.restartManagerWith({ retention: { definitionDays } });
     await retain(4 / 86_400);
     const log = definitionLogTable((await probe.cluster(cluster)).name);
     await vi.waitUntil(

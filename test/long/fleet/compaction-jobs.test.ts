@@ -2,7 +2,6 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { pause } from '../../../src/base/core/timing.ts';
 import { numberOf } from '../../../src/base/engines/sql.ts';
 import { definitionLogTable } from '../../../src/control/catalog/logs/cluster-logs.ts';
-import { readHomeConfig, writeHomeConfig } from '../../../src/control/manager/home-config.ts';
 import { storagePath } from '../../support/scratch.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 import { timeAfterCommits } from '../../support/time-after-commits.ts';
@@ -56,11 +55,7 @@ beforeAll(async () => {
   expect(moved.error).toBeNull();
   move = moved.job_id;
   await churn(primary);
-  const { installation } = ground;
-  const config = (await readHomeConfig(installation.home)) ?? expect.fail('there is no configuration');
-  await writeHomeConfig(installation.home, { ...config, retention: { definitionDays: 6 / 86_400 } });
-  await installation.killManager();
-  await installation.startManager();
+  await ground.installation.restartManagerWith({ retention: { definitionDays: 6 / 86_400 } });
 }, 400_000);
 afterAll(() => ground?.close());
 

@@ -8,7 +8,6 @@ import { begunSnapshot } from '../../../src/base/engines/postgres/definitions.ts
 import { numberOf, type SqlSession } from '../../../src/base/engines/sql.ts';
 import { definitionLogTable } from '../../../src/control/catalog/logs/cluster-logs.ts';
 import { isCompacted } from '../../../src/control/catalog/logs/compaction.ts';
-import { readHomeConfig, writeHomeConfig } from '../../../src/control/manager/home-config.ts';
 import { storagePath } from '../../support/scratch.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 import { timeAfterCommits } from '../../support/time-after-commits.ts';
@@ -45,13 +44,8 @@ const snapshotsAtEnd = async (id: number): Promise<number> =>
     `id = (SELECT MAX(id) FROM ${await logOf(id)}) AND id IN (SELECT entry_id FROM kluster_all_ddl_snapshots WHERE cluster_id = ${String(id)})`,
   );
 
-async function retain(seconds: number): Promise<void> {
-  const { installation } = ground;
-  const config = (await readHomeConfig(installation.home)) ?? expect.fail('there is no configuration');
-  await writeHomeConfig(installation.home, { ...config, retention: { definitionDays: seconds / 86_400 } });
-  await installation.killManager();
-  await installation.startManager();
-}
+const retain = (seconds: number): Promise<void> =>
+  ground.installation.restartManagerWith({ retention: { definitionDays: seconds / 86_400 } });
 
 /** Its proof then fails. */
 const spoilSnapshots = () =>

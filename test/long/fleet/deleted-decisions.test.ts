@@ -6,7 +6,7 @@ import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts
 import { TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory, storagePath } from '../../support/scratch.ts';
 import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
-import { readHomeConfig, writeHomeConfig } from '../../../src/control/manager/home-config.ts';
+import { changeConfig } from '../../support/managers/change-config.ts';
 
 let installation: TestInstallation;
 let probe: CatalogProbe;
@@ -107,8 +107,7 @@ it('the positions of dropped sequences are deleted, and no others', async () => 
   await probe.onCompute(second, async (session) => {
     await session.query(`BEGIN; ${used('open')}`);
     expect(await left()).toHaveLength(6);
-    const config = (await readHomeConfig(installation.home)) ?? expect.fail('no configuration');
-    await writeHomeConfig(installation.home, { ...config, retention: { jobDays: 4 / 86_400 } });
+    await changeConfig(installation.home, { retention: { jobDays: 4 / 86_400 } });
     await installation.stopManager();
     await installation.startManager();
     await eventually(async () => expect(await left()).toEqual(['in_kept', 'open', 'renamed']));

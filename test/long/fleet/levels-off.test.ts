@@ -11,7 +11,6 @@ import { quoteIdentifier } from '../../../src/base/engines/mysql/session/quote.t
 import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
 import { type SqlSession, numberOf, textOf } from '../../../src/base/engines/sql.ts';
 import { commitLogTable } from '../../../src/control/catalog/logs/cluster-logs.ts';
-import { readHomeConfig, writeHomeConfig } from '../../../src/control/manager/home-config.ts';
 import { CatalogProbe, type ProbedCluster, eventually } from '../../support/catalog/catalog-probe.ts';
 import { ProcessInstallation } from '../../support/installation-process.ts';
 import { scratchDirectory, storagePath } from '../../support/scratch.ts';
@@ -109,9 +108,7 @@ async function shortenRetention(
     id,
   ]);
   const days = keptSeconds / 86_400;
-  const config = (await readHomeConfig(installation.home)) ?? expect.fail('there is no configuration');
-  await writeHomeConfig(installation.home, {
-    ...config,
+  await installation.restartManagerWith({
     retention: {
       jobDays: days,
       decisionDays: days,
@@ -121,8 +118,6 @@ async function shortenRetention(
       definitionDays: days,
     },
   });
-  await installation.killManager();
-  await installation.startManager();
 }
 
 /** One session for the whole test, so that its memory counts too. @returns the number of its transfers */

@@ -1,10 +1,15 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { ComputeNodeJson } from '../../../src/base/core/api/rest-types.ts';
 import { enginesDirectory, findPostgres } from '../../../src/base/engines/installation/installation.ts';
 import type { PostgresInstallation } from '../../../src/base/engines/installation/postgres-installation.ts';
+import { definitionLogTable } from '../../../src/control/catalog/logs/cluster-logs.ts';
+import { isCompacted } from '../../../src/control/catalog/logs/compaction.ts';
+import { homeAt } from '../../../src/control/manager/home.ts';
 import { readLiveProcess } from '../../../src/control/manager/process-file.ts';
+import { CatalogProbe } from '../catalog/catalog-probe.ts';
+import { changeConfig } from '../managers/change-config.ts';
 import { installMs, runIn } from '../clone.ts';
 import { kluster, status, succeeds } from '../command-line.ts';
 import { copyEngines, earlierBuild, replaceExtension } from './earlier-build.ts';
@@ -195,6 +200,30 @@ export function testUpdateFrom({ commit, extension, hostaddr }: EarlierVersion):
     await second.expectRows("SELECT encode(lo_get(7001) || lo_get(7002), 'escape') AS text", [
       { text: 'firstsecond' },
     ]);
+  });
+
+  test('the log of the earlier version is compacted, and gives a new compute node all definitions', async () => {
+    const probe = await CatalogProbe.open(homeAt(home));
+    onTestFinished(() => probe.close());
+    const log = definitionLogTable((await probe.cluster(1)).name);
+    await first.rows('CREATE VIEW churn AS SELECT 1; DROP VIEW churn;'.repeat(400));
+    await changeConfig(homeAt(home), { retention: { definitionDays: 6 / 86_400 } });
+    await restartProgram('manager');
+    const verdict = async (): Promise<string | undefined> =>
+      (await probe.rows(`SELECT id FROM ${log} WHERE NOT ${isCompacted} LIMIT 1`)).length === 0
+        ? 'compacted'
+        : (await readFile(homeAt(home).managerLog, 'utf8')).match(/.*DDL log.*/g)?.at(-1);
+    await expect.poll(verdict, patiently).toBe('compacted');
+    await changeConfig(homeAt(home), { retention: {} });
+    await restartProgram('manager');
+    // Without a snapshot, the node must apply the log.
+    await probe.change('UPDATE kluster_all_ddl_snapshots SET postgres_major = 99');
+    await current('add-comps', '--cluster-id', '1', '--comps', '1', '--watch');
+    const fourth = await connect('1', 4);
+    await fourth.writeRound();
+    await fourth.rows('INSERT INTO ticket DEFAULT VALUES');
+    await expectUsable(fourth, written());
+    await first.expectContent(written());
   });
 
   test('the earlier backup is restored, and gets working indexes', async () => {

@@ -27,12 +27,15 @@ const commitSeconds = 60;
 
 const logOf = ({ name }: NamedCluster): string => quoteIdentifier(definitionLogTable(name));
 
-/** The oldest snapshot, if its entry has this age. `replaced`: the number of entries up to that one; 0 within a former compaction. */
+/**
+ * The oldest snapshot, if its entry has this age. `replaced`: the number of entries up to that one; 0 within a former compaction.
+ * It comes from the ids, because counting takes longer than a statement may in the logs that need a compaction most.
+ */
 export function agedSnapshot(sql: Sql, cluster: NamedCluster, seconds: number) {
   return firstRow(
     sql,
-    `SELECT entry_id, items, extension_minor, postgres_major, 
-            IF(${isCompacted}, 0, (SELECT COUNT(*) FROM ${logOf(cluster)} WHERE id <= entry_id)) AS replaced
+    `SELECT entry_id, items, extension_minor, postgres_major,
+            IF(${isCompacted}, 0, entry_id + 1 - (SELECT MIN(id) FROM ${logOf(cluster)})) AS replaced
        FROM (SELECT entry_id, MAX(last_item) AS items, MAX(extension_minor) AS extension_minor, MAX(postgres_major) AS postgres_major
                FROM kluster_all_ddl_snapshots
               WHERE cluster_id = ? GROUP BY entry_id ORDER BY entry_id LIMIT 1) AS oldest
@@ -157,6 +160,18 @@ async function insertItems(
   }
 }
 
+/** By ranges of ids: with LIMIT, each statement would pass all rows that its transaction has deleted before. */
+async function deleteUpTo(sql: Sql, cluster: NamedCluster, entry: number): Promise<void> {
+  const first = await firstRow(sql, `SELECT id FROM ${logOf(cluster)} ORDER BY id LIMIT 1`, [], (row) =>
+    numberOf(row, 'id'),
+  );
+  for (let from = first ?? entry; from <= entry; from += rowsAtOnce)
+    await sql.execute(`DELETE FROM ${logOf(cluster)} WHERE id BETWEEN ? AND ?`, [
+      from,
+      Math.min(entry, from + rowsAtOnce - 1),
+    ]);
+}
+
 /**
  * In a transaction. The last item gets the id of the snapshot's entry, so that later entries and all positions stay valid.
  * @throws KlusterError cluster_has_definitions
@@ -174,9 +189,7 @@ export async function replaceBeginning(
   );
   const last = await entryAt(sql, cluster, entry);
   if (last === undefined || (await hasUnfinishedWork(sql, cluster, entry))) throw needed;
-  const deletion = `DELETE FROM ${logOf(cluster)} WHERE id <= ? ORDER BY id LIMIT ${String(rowsAtOnce)}`;
-  for (let count = rowsAtOnce; count === rowsAtOnce;)
-    count = (await sql.execute(deletion, [entry])).affectedRows;
+  await deleteUpTo(sql, cluster, entry);
   await insertItems(sql, cluster, snapshot, last);
   // A new compute node, a rebuild and a new pair now wait for the commit. The locks come last, so that failovers do not wait long.
   await sql.rows('SELECT 1 FROM db_clusters WHERE id = ? FOR UPDATE', [cluster.id], () => true);
