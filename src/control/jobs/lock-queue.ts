@@ -103,8 +103,14 @@ export class LockQueue {
     }
   }
 
-  begin(job: JobId): void {
+  /** @returns the waiting jobs that may start because of it: backups can now pass the jobs that it has passed */
+  begin(job: JobId): readonly JobId[] {
     this.#entry(job).begun = true;
+    const passed = this.neighbours(job, { begun: false }).filter((other) => other < job);
+    const locks = new Set(passed.flatMap((other) => this.#entry(other).locks.filter(isBackupLock)));
+    return [...locks]
+      .flatMap((lock) => [...(this.#jobsByLock.get(lock) ?? [])])
+      .filter((other) => !this.#entry(other).begun && this.#entry(other).locks.every(isBackupLock));
   }
 
   /** @returns whether this is a change */

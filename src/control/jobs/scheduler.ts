@@ -215,7 +215,7 @@ export class Scheduler<Services> {
       );
       return;
     }
-    this.#locks.begin(state.id);
+    for (const freed of this.#locks.begin(state.id)) this.#consider(freed);
     this.#running.add(job.id);
     if (!this.#urgent.delete(job.id)) this.#places.take(job);
     job.task = this.#runToEnd(job, mission);

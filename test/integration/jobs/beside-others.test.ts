@@ -128,6 +128,23 @@ it('a move that waits for another job holds up no backup', async () => {
   await jobs.hasRun('manual_backup_cluster');
 });
 
+it('a move that a repair has just passed holds up no backup', async () => {
+  const moving = new Gate();
+  const jobs = await start([
+    gated('move', moving),
+    step('second_move'),
+    gated('control_instance'),
+    step('manual_backup_cluster'),
+  ]);
+  await jobs.submit('move', both);
+  await jobs.submit('second_move', both);
+  await jobs.submit('control_instance', cluster);
+  await jobs.submit('manual_backup_cluster', backup);
+  moving.open();
+  await jobs.hasRun('control_instance');
+  await jobs.hasRun('manual_backup_cluster');
+});
+
 it('a backup runs beside a move, although a second move waits', async () => {
   const jobs = await start([sharedStep(repairsAndBackups, gated('move')), step('manual_backup_cluster')]);
   await jobs.submit('move', both);
