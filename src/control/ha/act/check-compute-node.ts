@@ -1,4 +1,3 @@
-import { eachAtOnce } from '../../../base/core/worker-pool.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { WantedTopology } from '../../catalog/topology.ts';
 import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
@@ -8,19 +7,9 @@ import type { TopologyShard } from '../../../base/engines/postgres/topology.ts';
 import { numberOf, type SqlSession } from '../../../base/engines/sql.ts';
 import { EngineSqlError } from '../../../base/engines/sql-error.ts';
 import { pushTopologyIn, topologyToSend } from './push-topology.ts';
+import { ownFailures, type ShardTrials } from './try-shards.ts';
 
 const timeouts = { connectTimeoutMs: 2000, statementTimeoutMs: 5000 };
-
-/** Well below `internalComputeConnections`. Several, so that shards which do not answer delay the others less. */
-const mostSessions = 4;
-const shardsPerSession = 4;
-/** In ms; no further shard is tried after this time, because each silent one takes a timeout. */
-const patienceMs = 20_000;
-
-interface Failure {
-  readonly shard: TopologyShard;
-  readonly reason: string;
-}
 
 /**
  * Makes an inactive compute node active, after checks: it must know the newest topology, and must read every
@@ -37,11 +26,9 @@ export async function checkComputeNode(
   const { database, topologies } = catalog;
   const wanted = await topologyToSend(catalog, id, signal, isRoutine);
   if (wanted === null) return;
-  const failures = await readShards(catalog, wanted, signal);
-  const judged = failures.map(async ({ shard, reason }) =>
-    (await isHealthy(wanted, shard, signal)) ? [`${shard.name}: ${reason}`] : [],
-  );
-  const own = (await Promise.all(judged)).flat();
+  const failures = await ownFailures(wanted.topology.shards, trialsOf(catalog, wanted, signal));
+  signal.throwIfAborted();
+  const own = failures.map(({ shard, reason }) => `${shard.name}: ${reason}`);
   if (own.length > 0) {
     throw new KlusterError('engine_sql', `${wanted.topology.comp_name} cannot read ${own.join('; ')}`);
   }
@@ -50,33 +37,22 @@ export async function checkComputeNode(
 }
 
 /** Sends the topology first. The sessions are new ones, so that they prove the logins too. */
-async function readShards(
-  catalog: Catalog,
-  wanted: WantedTopology,
-  signal: AbortSignal,
-): Promise<readonly Failure[]> {
+function trialsOf(catalog: Catalog, wanted: WantedTopology, signal: AbortSignal): ShardTrials<TopologyShard> {
   const { topology, at, access } = wanted;
-  const left = [...topology.shards];
-  const failures: Failure[] = [];
-  const deadline = performance.now() + patienceMs;
   let pushed: Promise<void> | undefined;
-  const readUntilFailure = async (session: SqlSession): Promise<void> => {
-    await (pushed ??= pushTopologyIn(session, catalog, wanted, signal));
-    for (let shard = left.shift(); shard !== undefined; shard = left.shift()) {
-      const reason = await whyUnreadable(session, topology.cluster_name, shard);
-      if (reason === null) continue;
-      failures.push({ shard, reason });
-      // A timeout has closed the session.
-      return;
-    }
+  return {
+    inSession: (work) =>
+      access.postgres(
+        at,
+        signal,
+        async (session) => {
+          await (pushed ??= pushTopologyIn(session, catalog, wanted, signal));
+          await work((shard) => whyUnreadable(session, topology.cluster_name, shard));
+        },
+        timeouts,
+      ),
+    isHealthy: (shard) => isHealthy(wanted, shard, signal),
   };
-  const sessions = Math.min(mostSessions, Math.ceil(left.length / shardsPerSession) || 1);
-  await eachAtOnce(Array.from({ length: sessions }), sessions, async () => {
-    do await access.postgres(at, signal, readUntilFailure, timeouts);
-    while (left.length > 0 && performance.now() < deadline);
-  });
-  signal.throwIfAborted();
-  return failures;
 }
 
 async function whyUnreadable(
