@@ -52,7 +52,7 @@ const small: Readonly<Record<string, string>> = {
   performance_schema_max_cond_classes: '0',
   performance_schema_max_file_classes: '0',
   performance_schema_max_socket_classes: '0',
-  performance_schema_max_table_instances: '100',
+  // The number of tables has no limit, because moves choose tables by their accesses.
   performance_schema_max_table_handles: '100',
   performance_schema_max_table_lock_stat: '0',
   performance_schema_max_index_stat: '0',
