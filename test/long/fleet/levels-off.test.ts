@@ -21,7 +21,10 @@ const sampleMs = 10_000;
 const keptSeconds = 60;
 const mebibyte = 2 ** 20;
 
-/** Steady growth makes the mean of the last third 1.67 times that of the second one. */
+/**
+ * Steady growth makes the mean of the last third 1.67 times that of the second one. The constant parts are for what cannot be
+ * shortened: log files until their rotation, and the results of operations, which agents keep for three days.
+ */
 const allowed: Readonly<Record<string, (before: number) => number>> = {
   rows: (before) => before * 1.25 + 8,
   bytes: (before) => before * 1.25 + mebibyte,
@@ -150,7 +153,7 @@ it(
   'with writers, DDL and backups, every table of the catalog, every directory and all memory levels off',
   async () => {
     const installation = await ProcessInstallation.start(await scratchDirectory(), {
-      network: '127.0.151',
+      network: '127.0.154',
       machines: 1,
     });
     onTestFinished(() => installation.end());
@@ -191,8 +194,11 @@ it(
     const backUpAndMeasure = async (): Promise<void> => {
       while (!over.aborted) {
         // In turn, so that no sample has the temporary copies of a backup.
-        if (samples.length % 9 === 0)
+        if (samples.length % 9 === 0) {
           await done('manual_backup_cluster', { cluster_id: String(cluster.id), urgent: '1' });
+          // The last tested backup is kept with all later logs, and the manager tests one only every six hours.
+          await done('verify_backup', { cluster_id: String(cluster.id) });
+        }
         await pause(sampleMs, over);
         await eventually(
           async () =>
