@@ -13,7 +13,7 @@ MARIADB_CONFIG ?= mariadb_config
 # What the library expects of the objects in the databases (src/base/update.c).
 CONTROL_VERSION = $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" kluster.control)
 
-PG_CPPFLAGS = -Isrc -DKLUSTER_VERSION='"$(CONTROL_VERSION)"' $(shell $(MARIADB_CONFIG) --cflags)
+PG_CPPFLAGS = -Isrc -include base/c_library.h -DKLUSTER_VERSION='"$(CONTROL_VERSION)"' $(shell $(MARIADB_CONFIG) --cflags)
 PG_CFLAGS = -std=gnu11 -Wall -Wextra -Werror -Wno-unused-parameter -Wno-sign-compare -Wno-missing-field-initializers
 SHLIB_LINK = $(shell $(MARIADB_CONFIG) --libs) -lcrypto
 

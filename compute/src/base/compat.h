@@ -68,14 +68,6 @@
 #include "utils/pg_locale.h"
 #pragma pop_macro("USE_ICU")
 
-/*
- * If PostgreSQL was built for a newer C library than the one used here, strlcpy is not declared by the
- * library's headers.
- */
-#if HAVE_DECL_STRLCPY && defined(__GLIBC__) && !__GLIBC_PREREQ(2, 38)
-extern size_t strlcpy(char *destination, const char *source, size_t size);
-#endif
-
 #if PG_VERSION_NUM < 180000
 #define pg_noreturn pg_attribute_noreturn()
 #endif
