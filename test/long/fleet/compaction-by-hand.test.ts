@@ -40,4 +40,14 @@ it('keeps a definition in the log that one node has dropped, also after a new no
     await ground.probe.rows(`SELECT id FROM ${definitionLogTable(name)} WHERE sql_src LIKE '%precious%'`),
     (await verdicts()).at(-1),
   ).not.toEqual([]);
+
+  // The manual's way to accept the change.
+  for (const node of (await ground.probe.cluster(cluster)).comps)
+    await ground.probe.onCompute(
+      node,
+      (session) => session.query("DELETE FROM kluster.ddl_progress WHERE scope = 'local'"),
+      'compute_superuser',
+    );
+  await ground.sql(cluster, 'CREATE VIEW accepted AS SELECT');
+  await expect.poll(async () => (await verdicts()).at(-1), patience).toContain('DDL log was compacted');
 }, 400_000);
