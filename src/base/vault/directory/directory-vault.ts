@@ -68,7 +68,8 @@ export class DirectoryVault implements Vault {
       const objects: StoredObject[] = [];
       for (const path of await filesBelow(join(root, folder))) {
         const found = await lstat(path).catch(nullIfMissing);
-        if (found?.isFile() === true) objects.push({ name: relative(root, path), size: found.size });
+        // A file that was deleted meanwhile stays in the list, which lacks the one that has replaced it.
+        if (found?.isFile() !== false) objects.push({ name: relative(root, path), size: found?.size ?? 0 });
       }
       return objects;
     });

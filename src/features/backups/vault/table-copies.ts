@@ -1,6 +1,7 @@
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
+import { matching, readListed } from './read-listed.ts';
 import { getSealed, putSealed, type SealedFolder } from './sealed-folder.ts';
 
 /**
@@ -77,16 +78,15 @@ export async function listTableCopies(
   folder: SealedFolder,
   signal: AbortSignal,
 ): Promise<readonly TableCopy[]> {
-  const objects = await folder.vault.list(folder.folder, signal);
-  const copies: TableCopy[] = [];
-  for (const id of objects.flatMap(({ name }) => manifestName.exec(name)?.[1] ?? [])) {
-    const content: unknown = JSON.parse((await read(folder, `${id}/manifest`, signal)).toString('utf8'));
-    if (!Value.Check(Manifest, content)) {
+  const copies = await readListed({
+    list: async () => matching(await folder.vault.list(folder.folder, signal), manifestName),
+    async read(id): Promise<TableCopy> {
+      const content: unknown = JSON.parse((await read(folder, `${id}/manifest`, signal)).toString('utf8'));
+      if (Value.Check(Manifest, content)) return { id, ...content };
       const what = `${folder.vault.description}: this version cannot read ${folder.folder}/${id}`;
       throw new KlusterError('backup_damaged', what);
-    }
-    copies.push({ id, ...content });
-  }
+    },
+  });
   return copies.toSorted((a, b) => Date.parse(a.takenAt) - Date.parse(b.takenAt));
 }
 

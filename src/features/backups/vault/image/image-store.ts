@@ -1,6 +1,7 @@
 import { Compile } from 'typebox/compile';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { groupBy } from '../../../../base/core/group-by.ts';
+import { matching, readListed } from '../read-listed.ts';
 import {
   getSealed,
   putAndFree,
@@ -73,10 +74,12 @@ export class ImageStore {
 
   /** Complete images, oldest first. */
   async images(signal: AbortSignal): Promise<readonly StoredImage[]> {
-    const objects = await this.#place.vault.list(`${this.#place.folder}/images`, signal);
-    const ids = objects.flatMap(({ name }) => /\/images\/([^/]+)\/manifest$/.exec(name)?.[1] ?? []);
-    const images: StoredImage[] = [];
-    for (const id of ids) images.push(await this.manifest(id, signal));
+    const { vault, folder } = this.#place;
+    const images = await readListed({
+      list: async () =>
+        matching(await vault.list(`${folder}/images`, signal), /\/images\/([^/]+)\/manifest$/),
+      read: (id) => this.manifest(id, signal),
+    });
     return images.toSorted((a, b) => (a.takenAt < b.takenAt ? -1 : 1));
   }
 

@@ -3,6 +3,7 @@ import { LogReader, type LogHead } from '../../../../base/core/binary-log/log-re
 import { GtidSet } from '../../../../base/core/gtid-set.ts';
 import { Budget } from '../budget.ts';
 import { freeBuffer } from '../../../../base/vault/free-buffer.ts';
+import { readListed } from '../read-listed.ts';
 import { getSealed, putSealed, type SealedFolder } from '../sealed-folder.ts';
 import { logsOfPieces, type ArchivedLog, type LogInHistory } from './archived-log.ts';
 import { withCloned } from './cloned-gtids.ts';
@@ -26,6 +27,11 @@ const currentRelayName = 'logs/current-relay';
 const clonedName = (server: string): string => `logs/cloned/${server}`;
 const nameOf = (piece: LogPiece): string => `logs/${pieceName(piece)}`;
 
+function firstOf({ pieces: [piece] }: ArchivedLog): LogPiece {
+  if (piece === undefined) throw new RangeError('a log without pieces');
+  return piece;
+}
+
 /** Reads and writes pieces of logs. */
 export class LogStore {
   readonly #place: LogPlace;
@@ -45,35 +51,39 @@ export class LogStore {
     return objects.flatMap(({ name }) => parsePieceName(name) ?? []);
   }
 
+  /**
+   * A listing takes time. If the archiver joins pieces meanwhile, it can lack both the joined piece and its parts, and the log
+   * would seem to end there. The next listing has the joined one.
+   */
   async logs(signal: AbortSignal): Promise<readonly ArchivedLog[]> {
-    return logsOfPieces(await this.pieces(signal));
+    return logsOfPieces([...(await this.pieces(signal)), ...(await this.pieces(signal))]);
   }
 
   /** All logs with their headers; enough to plan a replay. */
   async history(signal: AbortSignal): Promise<readonly LogInHistory[]> {
-    const logs = await this.logs(signal);
-    const [current, relay] = [await this.current(signal), await this.#text(currentRelayName, signal)];
-    const cloned = await this.#cloned(logs, signal);
-    const found: LogInHistory[] = [];
     // A head is only checked together with its whole piece, so large pieces are read one by one.
     const memory = new Budget(this.pieceBytes);
     const heads = new Map<string, LogHead>();
-    const withHead = async (log: ArchivedLog): Promise<LogInHistory> => {
-      const [piece] = log.pieces;
-      if (piece === undefined) throw new RangeError('a log without pieces');
-      const head = this.#heads.get(nameOf(piece)) ?? (await this.#head(piece, memory, signal));
-      heads.set(nameOf(piece), head);
+    const logs = await readListed({
+      list: async () => new Map((await this.logs(signal)).map((log) => [nameOf(firstOf(log)), log])),
+      read: async (log) => {
+        const piece = firstOf(log);
+        const head = this.#heads.get(nameOf(piece)) ?? (await this.#head(piece, memory, signal));
+        heads.set(nameOf(piece), head);
+        return { ...log, head };
+      },
+      atOnce: headsAtOnce,
+    });
+    this.#heads = heads;
+    const [current, relay] = [await this.current(signal), await this.#text(currentRelayName, signal)];
+    const cloned = await this.#cloned(logs, signal);
+    return logs.map((log) => {
       const role = { isCurrent: log.server === current, isCurrentRelay: log.server === relay };
       // The archiver writes the heads of relay logs itself.
-      const isHeadWhole = isRelayServer(log.server) && cloned.size > 0;
+      const read = { ...log, ...role, isHeadWhole: isRelayServer(log.server) && cloned.size > 0 };
       const before = cloned.get(log.server);
-      const read = { ...log, ...role, head, isHeadWhole };
       return before === undefined ? read : withCloned(read, before);
-    };
-    for (let first = 0; first < logs.length; first += headsAtOnce)
-      found.push(...(await Promise.all(logs.slice(first, first + headsAtOnce).map(withHead))));
-    this.#heads = heads;
-    return found;
+    });
   }
 
   /** UUID of the server that is archived now or was archived last; null if there was none. */

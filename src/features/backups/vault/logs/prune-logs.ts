@@ -4,7 +4,7 @@ import { withWholeHeads } from './cloned-gtids.ts';
 import type { LogPiece } from './log-piece.ts';
 import type { LogStore } from './log-store.ts';
 import { isRelayServer } from './relay-server.ts';
-import { executedAfter, keptOf, survivingGtids } from './replay-plan.ts';
+import { executedAfter, loggedGtids, survivingGtids } from './replay-plan.ts';
 
 /** In ms; a restore may still read copies that are younger. */
 const copiesMs = 24 * 3_600_000;
@@ -31,9 +31,7 @@ export async function pruneLogs(
   const logs = withWholeHeads(await store.history(signal), held);
   const surviving = survivingGtids(logs);
   const last = logs.findLast((log) => log.isCurrent);
-  const logged = logs
-    .filter(({ server }) => !isRelayServer(server))
-    .reduce((sum, log) => sum.union(keptOf(log, logs)), held);
+  const logged = loggedGtids(logs).union(held);
   const sourceOf = (log: LogInHistory): GtidSet => (isOldCopy(log) ? logged : held);
   for (const log of logs) {
     const isNeeded = !sourceOf(log).contains(log.gtids.intersect(surviving));

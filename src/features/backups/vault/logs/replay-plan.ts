@@ -2,6 +2,7 @@ import { GtidSet } from '../../../../base/core/gtid-set.ts';
 import type { LogInHistory } from './archived-log.ts';
 import { withWholeHeads } from './cloned-gtids.ts';
 import type { LogPiece } from './log-piece.ts';
+import { isRelayServer } from './relay-server.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { restoreTimeText } from '../../../../base/core/backups/restore-time.ts';
 
@@ -78,7 +79,7 @@ export function planReplay(stored: readonly LogInHistory[], wish: ReplayWish): R
   const steps: ReplayStep[] = [];
   let executed = from;
   let reaches = 0;
-  for (const log of inOrder(logs, surviving)) {
+  for (const log of inOrder(withoutCopies(logs, surviving), surviving)) {
     const kept = keptOf(log, logs).intersect(surviving);
     const gtids = kept.subtract(executed);
     if (gtids.isEmpty) continue;
@@ -133,6 +134,21 @@ export function neededRange({ log, gtids }: ReplayStep): { readonly start: numbe
   return { start, end: pieces.findLast(isNeeded)?.end ?? start };
 }
 
+/** Without the relay logs whose transactions are all in binary logs too, because these may be deleted during the replay. */
+function withoutCopies(logs: readonly LogInHistory[], surviving: GtidSet): readonly LogInHistory[] {
+  if (!logs.some(({ server }) => isRelayServer(server))) return logs;
+  const logged = loggedGtids(logs);
+  return logs.filter(
+    ({ server, gtids }) => !isRelayServer(server) || !logged.contains(gtids.intersect(surviving)),
+  );
+}
+
+/** The transactions in binary logs, not counting relay logs. */
+export const loggedGtids = (logs: readonly LogInHistory[]): GtidSet =>
+  logs
+    .filter(({ server }) => !isRelayServer(server))
+    .reduce((sum, log) => sum.union(keptOf(log, logs)), GtidSet.empty);
+
 function inOrder(logs: readonly LogInHistory[], surviving: GtidSet): readonly LogInHistory[] {
   const withPlace = logs.map((log) => ({ log, place: log.head.previous.intersect(surviving).size }));
   return withPlace
@@ -144,7 +160,7 @@ function inOrder(logs: readonly LogInHistory[], surviving: GtidSet): readonly Lo
  * The transactions of a log that still exist. After a crash, a server may have lost the end of a log; its
  * next log shows this.
  */
-export function keptOf(log: LogInHistory, logs: readonly LogInHistory[]): GtidSet {
+function keptOf(log: LogInHistory, logs: readonly LogInHistory[]): GtidSet {
   const next = logs.find(({ server, number }) => server === log.server && number === log.number + 1);
   return next === undefined ? log.gtids : log.gtids.intersect(next.head.previous);
 }
