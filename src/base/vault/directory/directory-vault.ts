@@ -135,8 +135,11 @@ async function ownDirectory(path: string): Promise<string> {
 async function filesBelow(directory: string): Promise<readonly string[]> {
   const entries = await readdir(directory, { recursive: true, withFileTypes: true }).catch(
     (error: unknown) => {
-      if (isMissing(error)) return [];
-      throw error;
+      if (!isMissing(error)) throw error;
+      if (error instanceof Error && 'path' in error && error.path === directory) return [];
+      // Only an entry has vanished, so the directory must not seem empty. The caller repeats the listing.
+      const what = `${directory} has changed during its listing: ${errorText(error)}`;
+      throw new KlusterError('vault_unreachable', what, { cause: error });
     },
   );
   return entries
