@@ -4,6 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { GtidSet } from '../../../../src/base/core/gtid-set.ts';
 import { ImageStore } from '../../../../src/features/backups/vault/image/image-store.ts';
 import { LogStore } from '../../../../src/features/backups/vault/logs/log-store.ts';
+import { readLog } from '../../../../src/features/backups/vault/logs/read-log.ts';
 import { relayServer } from '../../../../src/features/backups/vault/logs/relay-server.ts';
 import { planReplay } from '../../../../src/features/backups/vault/logs/replay-plan.ts';
 import type { SealedFolder } from '../../../../src/features/backups/vault/sealed-folder.ts';
@@ -86,7 +87,46 @@ it('a log does not end where pieces are joined during its listing', async () => 
   expect((await store.history(signal)).map(({ gtids }) => gtids.size)).toEqual([8]);
 });
 
-it('a replay needs no relay log whose transactions are in binary logs too', async () => {
+it('a log that begins during the listing is left out, because the end of the former one may be missing', async () => {
+  const place = emptyPlace();
+  const store = new LogStore(place);
+  for (const number of [1, 2]) await store.put({ ...firstPiece, number }, log, signal);
+  const earlier = (await place.vault.list(place.folder)).slice(0, 1);
+  vi.spyOn(place.vault, 'list').mockResolvedValueOnce(earlier);
+  expect((await store.history(signal)).map(({ number }) => number)).toEqual([1]);
+});
+
+it('a history has a current server if the archiver moves to another one after the listing', async () => {
+  const place = emptyPlace();
+  const store = new LogStore(place);
+  await store.put({ ...firstPiece, number: 1 }, log, signal);
+  await store.setCurrent(server, signal);
+  const get = place.vault.get.bind(place.vault);
+  vi.spyOn(place.vault, 'get').mockImplementation(async (name) => {
+    if (name.includes(server)) await store.setCurrent(server.replace(/1$/, '2'), signal);
+    return get(name);
+  });
+  expect((await store.history(signal)).map(({ isCurrent }) => isCurrent)).toEqual([true]);
+});
+
+it('a log is read to its end, however often its pieces are joined meanwhile', async () => {
+  const store = new LogStore(emptyPlace());
+  const pieceOf = (start: number, end: number) => ({ ...firstPiece, number: 1, start, end });
+  const end = 16;
+  for (let at = 0; at < end; at += 1) await store.put(pieceOf(at, at + 1), Buffer.of(at), signal);
+  const [stored = expect.fail()] = await store.logs(signal);
+  const found: number[] = [];
+  for await (const bytes of readLog(store, stored, { start: 0, end }, signal)) {
+    found.push(...bytes);
+    const at = found.length;
+    if (at + 2 > end) continue;
+    await store.put(pieceOf(at, at + 2), Buffer.of(at, at + 1), signal);
+    for (const part of [at, at + 1]) await store.remove(pieceOf(part, part + 1), signal);
+  }
+  expect(found).toEqual(Array.from({ length: end }, (_, at) => at));
+});
+
+describe('a replay', async () => {
   const store = new LogStore(emptyPlace());
   await store.put({ ...firstPiece, number: 1 }, log, signal);
   const [model = expect.fail()] = await store.history(signal);
@@ -100,9 +140,26 @@ it('a replay needs no relay log whose transactions are in binary logs too', asyn
     gtids: upTo(last).subtract(upTo(after)),
   });
   const relay = relayServer(server);
-  const serversIn = (...logs: ReturnType<typeof logOf>[]) =>
-    planReplay(logs, { from: GtidSet.empty, until: null }).steps.map((step) => step.log.server);
+  const planOf = (image: number, ...logs: ReturnType<typeof logOf>[]) =>
+    planReplay(logs, { from: upTo(image), until: null });
+  const serversIn = (...wish: Parameters<typeof planOf>) =>
+    planOf(...wish).steps.map((step) => step.log.server);
   const [first, copy, second] = [logOf(server, 1, 0, 5), logOf(relay, 1, 2, 9), logOf(server, 2, 5, 9)];
-  expect(serversIn(first, copy)).toEqual([server, relay]);
-  expect(serversIn(first, copy, second)).toEqual([server, server]);
+
+  it('needs no relay log whose transactions are in binary logs too', () => {
+    expect(serversIn(0, first, copy)).toEqual([server, relay]);
+    expect(serversIn(0, first, copy, second)).toEqual([server, server]);
+  });
+
+  it('needs no relay log whose other transactions are in the image', () => {
+    expect(serversIn(5, copy, second)).toEqual([server]);
+  });
+
+  it('has a gap if its logs were deleted and only an empty one follows', () => {
+    const empty = logOf(server, 3, 9, 9);
+    expect(planOf(5, empty).gap?.missing.size).toBe(4);
+    expect(planOf(0, first, empty).gap?.missing.size).toBe(4);
+    expect(planOf(5, second, empty).gap).toBeNull();
+    expect(planOf(9, empty).gap).toBeNull();
+  });
 });

@@ -28,7 +28,7 @@ export interface LogInHistory extends ArchivedLog {
 export type LogIdentity = Pick<LogPiece, 'server' | 'number' | 'createdAt'>;
 
 /** Includes the time, because a server starts again at 1 after a reset. */
-const logKey = ({ server, number, createdAt }: LogIdentity): string =>
+export const logKey = ({ server, number, createdAt }: LogIdentity): string =>
   [server, number, createdAt].map(String).join('.');
 
 export const isOfLog = (a: LogIdentity, b: LogIdentity): boolean => logKey(a) === logKey(b);

@@ -5,7 +5,7 @@ import { Budget } from '../budget.ts';
 import { freeBuffer } from '../../../../base/vault/free-buffer.ts';
 import { readListed } from '../read-listed.ts';
 import { getSealed, putSealed, type SealedFolder } from '../sealed-folder.ts';
-import { logsOfPieces, type ArchivedLog, type LogInHistory } from './archived-log.ts';
+import { logKey, logsOfPieces, type ArchivedLog, type LogInHistory } from './archived-log.ts';
 import { withCloned } from './cloned-gtids.ts';
 import { parsePieceName, pieceName, type LogPiece } from './log-piece.ts';
 import { isRelayServer } from './relay-server.ts';
@@ -53,10 +53,13 @@ export class LogStore {
 
   /**
    * A listing takes time. If the archiver joins pieces meanwhile, it can lack both the joined piece and its parts, and the log
-   * would seem to end there. The next listing has the joined one.
+   * would seem to end there. The next listing has the joined one. Logs that only this one has are left out: it can lack the
+   * end of the log before them, which would seem to be a gap.
    */
   async logs(signal: AbortSignal): Promise<readonly ArchivedLog[]> {
-    return logsOfPieces([...(await this.pieces(signal)), ...(await this.pieces(signal))]);
+    const [first, second] = [await this.pieces(signal), await this.pieces(signal)];
+    const known = new Set(first.map(logKey));
+    return logsOfPieces([...first, ...second.filter((piece) => known.has(logKey(piece)))]);
   }
 
   /** All logs with their headers; enough to plan a replay. */
@@ -64,6 +67,7 @@ export class LogStore {
     // A head is only checked together with its whole piece, so large pieces are read one by one.
     const memory = new Budget(this.pieceBytes);
     const heads = new Map<string, LogHead>();
+    const former = await this.current(signal);
     const logs = await readListed({
       list: async () => new Map((await this.logs(signal)).map((log) => [nameOf(firstOf(log)), log])),
       read: async (log) => {
@@ -75,7 +79,9 @@ export class LogStore {
       atOnce: headsAtOnce,
     });
     this.#heads = heads;
-    const [current, relay] = [await this.current(signal), await this.#text(currentRelayName, signal)];
+    const [latest, relay] = [await this.current(signal), await this.#text(currentRelayName, signal)];
+    // The archiver may have moved since the listing. Without a current server, the lost transactions of a former primary could count.
+    const current = logs.some(({ server }) => server === latest) ? latest : former;
     const cloned = await this.#cloned(logs, signal);
     return logs.map((log) => {
       const role = { isCurrent: log.server === current, isCurrentRelay: log.server === relay };

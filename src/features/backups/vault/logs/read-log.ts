@@ -3,6 +3,7 @@ import { freeBuffer } from '../../../../base/vault/free-buffer.ts';
 import { isOfLog, type ArchivedLog } from './archived-log.ts';
 import type { LogStore } from './log-store.ts';
 
+/** For one position: a long reading may meet any number of joins. */
 const attempts = 5;
 
 /**
@@ -29,6 +30,7 @@ export async function* readLog(
         freeBuffer(content);
       }
       position = piece.end;
+      failures = 0;
       continue;
     }
     failures += 1;

@@ -79,13 +79,17 @@ export function planReplay(stored: readonly LogInHistory[], wish: ReplayWish): R
   const steps: ReplayStep[] = [];
   let executed = from;
   let reaches = 0;
-  for (const log of inOrder(withoutCopies(logs, surviving), surviving)) {
+  const gapBefore = ({ head, createdAt }: LogInHistory): LogGap | null => {
+    const missing = head.previous.intersect(surviving).subtract(executed);
+    return missing.isEmpty ? null : { missing, after: reaches, before: createdAt * 1e6 };
+  };
+  const ordered = inOrder(withoutCopies(logs, surviving, from), surviving);
+  for (const log of ordered) {
     const kept = keptOf(log, logs).intersect(surviving);
     const gtids = kept.subtract(executed);
     if (gtids.isEmpty) continue;
-    const missing = log.head.previous.intersect(surviving).subtract(executed);
-    if (!missing.isEmpty)
-      return { steps, reaches, gap: { missing, after: reaches, before: log.createdAt * 1e6 }, abandoned };
+    const gap = gapBefore(log);
+    if (gap !== null) return { steps, reaches, gap, abandoned };
     steps.push({ log, gtids, lost: log.gtids.subtract(kept) });
     executed = executed.union(gtids);
     // Without pieces that have lost transactions: a former primary committed these, maybe with a clock that was ahead.
@@ -96,9 +100,10 @@ export function planReplay(stored: readonly LogInHistory[], wish: ReplayWish): R
     // A piece of which the image has a part may be late only because of this part.
     const isLate = (piece: LogPiece): boolean =>
       until !== null && piece.committedAt > until && gtids.contains(piece.gtids);
-    if (added.some(isLate)) break;
+    if (added.some(isLate)) return { steps, reaches, gap: null, abandoned };
   }
-  return { steps, reaches, gap: null, abandoned };
+  // On an idle shard, only a log without transactions shows that those before it were deleted.
+  return { steps, reaches, gap: ordered.map(gapBefore).find((gap) => gap !== null) ?? null, abandoned };
 }
 
 /**
@@ -134,10 +139,14 @@ export function neededRange({ log, gtids }: ReplayStep): { readonly start: numbe
   return { start, end: pieces.findLast(isNeeded)?.end ?? start };
 }
 
-/** Without the relay logs whose transactions are all in binary logs too, because these may be deleted during the replay. */
-function withoutCopies(logs: readonly LogInHistory[], surviving: GtidSet): readonly LogInHistory[] {
+/** Without the relay logs whose transactions are all in binary logs or in the image too, because these may be deleted during the replay. */
+function withoutCopies(
+  logs: readonly LogInHistory[],
+  surviving: GtidSet,
+  image: GtidSet,
+): readonly LogInHistory[] {
   if (!logs.some(({ server }) => isRelayServer(server))) return logs;
-  const logged = loggedGtids(logs);
+  const logged = loggedGtids(logs).union(image);
   return logs.filter(
     ({ server, gtids }) => !isRelayServer(server) || !logged.contains(gtids.intersect(surviving)),
   );
