@@ -37,6 +37,12 @@ export interface Vault {
   list(folder: string, signal: AbortSignal): Promise<readonly StoredObject[]>;
   /** Also succeeds if there is no such object. */
   remove(name: string, signal: AbortSignal): Promise<void>;
+  /**
+   * Only if the storage has real folders. Removes one if it is empty. A `put` that loses its folder by this fails with
+   * `vault_unreachable`.
+   * @returns false if the folder stays
+   */
+  removeEmptyFolder?(folder: string, signal: AbortSignal): Promise<boolean>;
   /** Closes connections; running calls fail. */
   close(): void;
 }

@@ -66,7 +66,7 @@ test('a backup storage needs a storage machine that can use it', async () => {
     code: '0',
     info: 'create backup storage successfully',
   });
-  expect(await readdir(join(path, 'probe'))).toEqual([]);
+  expect(await readdir(path)).toEqual([]);
   expect(await places()).toEqual({
     list_backup_storage: [{ hostaddr: '', name: 'local', port: '', stype: 'LOCAL' }],
   });

@@ -100,6 +100,27 @@ describe.each(places)('$name', ({ name: kind, start }) => {
     expect((await vault.list('list', never)).map(({ name }) => name)).toEqual(['list/x/2', 'list/y']);
   });
 
+  test('leaves no empty folder behind, and stores beside such removals', async () => {
+    const names = ['one', 'two', 'three', 'four'].map((name) => `images/all/index/${name}`);
+    await vault.put('images/kept/manifest', Buffer.of(1), never);
+    await Promise.all(
+      names.map(async (name) => {
+        for (let round = 0; round < 5; round += 1) {
+          await vault.put(name, Buffer.of(round), never);
+          expect(await vault.get(name, never)).toEqual(Buffer.of(round));
+          await vault.remove(name, never);
+          expect((await vault.list('images', never)).at(-1)?.name).toBe('images/kept/manifest');
+        }
+      }),
+    );
+    // A folder with this name would be in the way.
+    await vault.put('images/all', Buffer.of(2), never);
+    expect((await vault.list('images', never)).map(({ name }) => name)).toEqual([
+      'images/all',
+      'images/kept/manifest',
+    ]);
+  });
+
   test('has nothing under other names', async () => {
     expect(await vault.get('nothing/here', never)).toBeNull();
     expect(await vault.list('nothing', never)).toEqual([]);

@@ -27,6 +27,7 @@ const mebibyte = 2 ** 20;
  */
 const allowed: Readonly<Record<string, (before: number) => number>> = {
   rows: (before) => before * 1.25 + 8,
+  folders: (before) => before * 1.1 + 8,
   bytes: (before) => before * 1.25 + mebibyte,
   memory: (before) => before * 1.1 + 16 * mebibyte,
 };
@@ -35,6 +36,8 @@ const allowed: Readonly<Record<string, (before: number) => number>> = {
 type Sample = Map<string, number>;
 
 async function sizesBelow(directory: string, name: string, sample: Sample): Promise<void> {
+  const folders = `folders ${name.split('/')[0] ?? ''}`;
+  sample.set(folders, (sample.get(folders) ?? 0) + 1);
   for (const entry of (await unlessMissing(readdir(directory, { withFileTypes: true }))) ?? []) {
     const path = join(directory, entry.name);
     // Deeper directories, and those of images, have changing names.

@@ -1,4 +1,4 @@
-import { lstat, mkdir, open, readdir, realpath, rm, type FileHandle } from 'node:fs/promises';
+import { lstat, mkdir, open, readdir, realpath, rm, rmdir, type FileHandle } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
 import { alignedBuffer, withDirectAccess, writeAll } from '../direct-io.ts';
 import type { ByteRange, StoredObject, Vault } from '../vault.ts';
@@ -13,8 +13,10 @@ import { describeDirectory, type DirectoryAddress } from './address.ts';
 
 const isMissing = (error: unknown): boolean => hasCode(error, 'ENOENT', 'ENOTDIR');
 
-/** Temporary faults, e.g. an unavailable mount or a full disk. */
-const passingCodes = ['EIO', 'ESTALE', 'ETIMEDOUT', 'ENOSPC', 'EDQUOT', 'EAGAIN'];
+/** Temporary faults, e.g. an unavailable mount, a full disk, or a folder that another process has just removed. */
+const passingCodes = ['EIO', 'ESTALE', 'ETIMEDOUT', 'ENOSPC', 'EDQUOT', 'EAGAIN', 'ENOENT'];
+/** The folder has entries, is a mount point, or is protected. */
+const stayingCodes = ['ENOTEMPTY', 'EEXIST', 'EBUSY', 'EACCES', 'EPERM'];
 
 /**
  * Files in a local directory. The directory must belong to the agent's user, and no other user may write to
@@ -82,6 +84,18 @@ export class DirectoryVault implements Vault {
     });
   }
 
+  async removeEmptyFolder(folder: string): Promise<boolean> {
+    return this.#try(`remove ${folder}`, async () => {
+      try {
+        await rmdir(join(await ownDirectory(this.#root), folder));
+        return true;
+      } catch (error) {
+        if (!isMissing(error) && !hasCode(error, ...stayingCodes)) throw error;
+        return isMissing(error);
+      }
+    });
+  }
+
   close(): void {
     // Nothing to close: each call opens and closes its files.
   }
@@ -131,21 +145,19 @@ async function ownDirectory(path: string): Promise<string> {
   );
 }
 
-/** Lists the files, without incomplete ones, whose names end in `.tmp`. */
+/**
+ * Lists the files, without incomplete ones, whose names end in `.tmp`. Folder by folder, because a recursive `readdir` fails as
+ * a whole if one of them is removed meanwhile.
+ */
 async function filesBelow(directory: string): Promise<readonly string[]> {
-  const entries = await readdir(directory, { recursive: true, withFileTypes: true }).catch(
-    (error: unknown) => {
-      if (!isMissing(error)) throw error;
-      if (error instanceof Error && 'path' in error && error.path === directory) return [];
-      // Only an entry has vanished, so the directory must not seem empty. The caller repeats the listing.
-      const what = `${directory} has changed during its listing: ${errorText(error)}`;
-      throw new KlusterError('vault_unreachable', what, { cause: error });
-    },
-  );
-  return entries
-    .filter((entry) => entry.isFile() && !entry.name.endsWith('.tmp'))
-    .map((entry) => join(entry.parentPath, entry.name))
-    .toSorted();
+  const files: string[] = [];
+  const folders = [directory];
+  for (let next = folders.pop(); next !== undefined; next = folders.pop())
+    for (const entry of (await readdir(next, { withFileTypes: true }).catch(nullIfMissing)) ?? []) {
+      if (entry.isDirectory()) folders.push(join(next, entry.name));
+      else if (entry.isFile() && !entry.name.endsWith('.tmp')) files.push(join(next, entry.name));
+    }
+  return files.toSorted();
 }
 
 /** In bytes; of one write. */

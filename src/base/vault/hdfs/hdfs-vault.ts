@@ -24,12 +24,13 @@ const Listing = Type.Object({
 const unfinished = '.unfinished';
 /**
  * StandbyException: another NameNode is active. RetriableException, SafeModeException: the NameNode is
- * starting.
+ * starting. FileNotFoundException: another process has just removed the empty folder of a new object.
  */
 const passingExceptions: ReadonlySet<string> = new Set([
   'StandbyException',
   'RetriableException',
   'SafeModeException',
+  'FileNotFoundException',
 ]);
 
 class WebHdfsError extends Error {
@@ -103,6 +104,19 @@ export class HdfsVault implements Vault {
 
   async remove(name: string, signal: AbortSignal): Promise<void> {
     await this.#try(`remove ${name}`, signal, () => this.#ask('DELETE', name, { op: 'DELETE' }, signal));
+  }
+
+  /** Without `recursive`, the NameNode refuses a folder with entries. */
+  async removeEmptyFolder(folder: string, signal: AbortSignal): Promise<boolean> {
+    return this.#try(`remove ${folder}`, signal, async () => {
+      try {
+        await this.#ask('DELETE', folder, { op: 'DELETE', recursive: 'false' }, signal);
+        return true;
+      } catch (error) {
+        if (mayPass(error)) throw error;
+        return false;
+      }
+    });
   }
 
   close(): void {

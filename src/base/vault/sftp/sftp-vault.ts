@@ -68,6 +68,10 @@ export class SftpVault implements Vault {
     await this.#try(`remove ${name}`, async (files) => orNull(files.remove(this.#pathOf(name))));
   }
 
+  async removeEmptyFolder(folder: string): Promise<boolean> {
+    return this.#try(`remove ${folder}`, (files) => files.removeEmptyFolder(this.#pathOf(folder)));
+  }
+
   close(): void {
     const ending = this.#session;
     this.#session = null;
@@ -216,6 +220,17 @@ class Session {
 
   async remove(path: string): Promise<void> {
     await promisify(this.#sftp.unlink.bind(this.#sftp))(path);
+  }
+
+  /** The protocol has no separate status for a folder with entries, so each refusal means that it stays. */
+  async removeEmptyFolder(path: string): Promise<boolean> {
+    try {
+      await promisify(this.#sftp.rmdir.bind(this.#sftp))(path);
+      return true;
+    } catch (error) {
+      if (typeof codeOf(error) !== 'number') throw error;
+      return codeOf(error) === noSuchFile;
+    }
   }
 
   /** Creates the missing parent directories of `path`, starting with `root`. */

@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { isDeadlineError, linkedSignal, withDeadline } from '../../../base/core/abort.ts';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { retry } from '../../../base/core/retry.ts';
@@ -57,9 +58,14 @@ export class RepeatingVault implements Vault {
     return this.#repeat(largestObjectBytes, signal, (attempt) => this.#vault.list(checked, attempt));
   }
 
+  /** Also removes the folders that become empty. Each backup has its own, and a listing must open all of them. */
   async remove(name: string, signal: AbortSignal): Promise<void> {
     const checked = checkedName(name);
-    await this.#repeat(0, signal, (attempt) => this.#vault.remove(checked, attempt));
+    await this.#repeat(0, signal, async (attempt) => {
+      await this.#vault.remove(checked, attempt);
+      for (let folder = posix.dirname(checked); folder !== '.'; folder = posix.dirname(folder))
+        if ((await this.#vault.removeEmptyFolder?.(folder, attempt)) !== true) return;
+    });
   }
 
   close(): void {
