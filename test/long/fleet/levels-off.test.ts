@@ -23,7 +23,7 @@ const mebibyte = 2 ** 20;
 
 /**
  * Steady growth makes the mean of the last third 1.67 times that of the second one. The constant parts are for what cannot be
- * shortened: log files until their rotation, and the results of operations, which agents keep for three days.
+ * shortened: log files until their rotation, the figures of a day, and the results of operations of three days.
  */
 const allowed: Readonly<Record<string, (before: number) => number>> = {
   rows: (before) => before * 1.25 + 8,
