@@ -8,6 +8,8 @@ import type { JobEvent } from './job-event.ts';
 import type { JobState, TakenChanges } from './job-state.ts';
 import type { Waiting } from './lock-queue.ts';
 import type { JobView } from './mission.ts';
+import type { StepWork } from './plan.ts';
+import { progressOf } from './progress.ts';
 
 /**
  * In ms; minimum time between two writes of the public memo, so that a job with many steps does not write it
@@ -66,6 +68,21 @@ export class JobRecorder {
     this.#view = { ...this.#view, waitingFor: waiting };
   }
 
+  /** Not stored, because it changes often. So it must not wait for the next write, which a long copy may not have for hours. */
+  showWork(path: string, work: StepWork): void {
+    this.#recorded.state.stepWorks(path, work);
+    this.#view = this.#withLatestWork(this.#view);
+  }
+
+  #withLatestWork(view: JobView): JobView {
+    if (!view.steps.some(({ state }) => state === 'running')) return view;
+    const steps = view.steps.map((step) => {
+      const work = step.state === 'running' ? this.#recorded.state.step(step.path).work : undefined;
+      return work === undefined ? step : { ...step, work };
+    });
+    return { ...view, steps, progress: progressOf(steps) };
+  }
+
   /**
    * Resolves when the current state is stored. Waits while the metadata database cannot be written. Rejects
    * with Interrupted when the engine is stopped or another manager leads.
@@ -103,7 +120,7 @@ export class JobRecorder {
     const stored = taken?.stored ?? { steps: [], events: [] };
     await this.#write(memo === undefined ? stored : { ...stored, memo });
     if (taken === undefined) return;
-    this.#view = taken.view;
+    this.#view = this.#withLatestWork(taken.view);
     this.#recorded.feed.publish(taken.events);
     this.#environment.onChange({ job: taken.view, locks: this.#recorded.state.locks, events: taken.events });
   }

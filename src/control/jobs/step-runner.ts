@@ -78,7 +78,7 @@ export class StepRunner<Services> {
       work: (work) => {
         leastLagMs = Math.min(leastLagMs, work.lagMs ?? Infinity);
         reached([work.done, leastLagMs].join());
-        state.stepWorks(path, work);
+        recorder.showWork(path, work);
       },
       outputOf: (from, schema) => this.#outputOf(from, schema),
       faultPoint: (place) => this.#fault(path, place),

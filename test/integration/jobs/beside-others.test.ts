@@ -60,6 +60,26 @@ async function start(plans: readonly ScriptNode[], concurrency = 32) {
 }
 type Jobs = Awaited<ReturnType<typeof start>>;
 
+it('a long step shows its progress although nothing is stored meanwhile', async () => {
+  const [begun, ended] = [new Gate(), new Gate()];
+  const work = { doing: 'copying', done: 3, total: 4 };
+  const jobs = await start([
+    step('move', {
+      deadlineMs: 60_000,
+      async run(context) {
+        await begun.pass(context.signal);
+        context.work(work);
+        await ended.pass(context.signal);
+        return null;
+      },
+    }),
+  ]);
+  const id = await jobs.submit('move');
+  await jobs.hasRun('move');
+  begun.open();
+  await expect.poll(() => jobs.engine.get(id), soon).toMatchObject({ progress: 75, steps: [{ work }] });
+});
+
 it('the removal of a node passes waiting jobs, and keeps its turn among repairs', async () => {
   const jobs = await start([
     sharedStep(repairsAndBackups, gated('move')),
