@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import { chown, writeFile } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import ssh from 'ssh2';
@@ -127,13 +128,15 @@ export async function startHdfs({ hostaddr, port }: Where): Promise<VaultServer<
   // Java ignores TMPDIR, and a killed server would leave its files.
   const temporary = [`-Djava.io.tmpdir=${directory}`, '-XX:-UsePerfData'];
   const server = spawn('java', [...small, ...temporary, '-cp', libraries, program, directory, String(port)], {
-    stdio: 'ignore',
+    stdio: ['ignore', 'pipe', 'ignore'],
   });
+  // The NameNode answers before the DataNode has registered, and refuses writes until then.
+  let isServing = false;
+  createInterface(server.stdout).on('line', (line) => (isServing ||= line === 'serves'));
   // Throws if Java is missing.
   await once(server, 'spawn');
+  await until(`${hostaddr}:${String(port)}`, server, () => Promise.resolve(isServing));
   const { username } = userInfo();
-  const probe = `http://${hostaddr}:${String(port)}/webhdfs/v1/?op=LISTSTATUS&user.name=${username}`;
-  await answering(probe, server);
   return {
     address: { kind: 'hdfs', hostaddr, port, tls: false, user: username, path: '/kluster' },
     stop: () => ended(server),
