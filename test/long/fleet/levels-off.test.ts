@@ -27,6 +27,7 @@ const mebibyte = 2 ** 20;
  */
 const allowed: Readonly<Record<string, (before: number) => number>> = {
   rows: (before) => before * 1.25 + 8,
+  seconds: (before) => before * 1.25,
   folders: (before) => before * 1.1 + 8,
   bytes: (before) => before * 1.25 + mebibyte,
   memory: (before) => before * 1.1 + 16 * mebibyte,
@@ -66,8 +67,12 @@ async function measure(
       "SELECT TABLE_NAME AS name FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE() AND TABLE_TYPE = 'BASE TABLE'",
     );
     for (const name of tables.map((row) => textOf(row, 'name'))) {
-      const [row = {}] = await session.query(`SELECT COUNT(*) AS count FROM ${quoteIdentifier(name)}`);
-      sample.set(`rows ${name}`, numberOf(row, 'count'));
+      // The number of decisions follows the rate of the writers, and so the load of the machine. Their age does not.
+      const [kind, figure] = name.startsWith(commitLogTable(''))
+        ? ['seconds', 'COALESCE(TIMESTAMPDIFF(SECOND, MIN(prepare_ts), NOW()), 0)']
+        : ['rows', 'COUNT(*)'];
+      const [row = {}] = await session.query(`SELECT ${figure} AS figure FROM ${quoteIdentifier(name)}`);
+      sample.set(`${kind} ${name}`, numberOf(row, 'figure'));
     }
   });
   await sizesBelow(installation.home.directory, 'home', sample);
