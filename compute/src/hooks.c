@@ -65,6 +65,7 @@
 #include "definitions/views/view_rows.h"
 #include "definitions/write_gate/local_rows.h"
 #include "definitions/write_gate/write_gate.h"
+#include "drain.h"
 #include "hooks.h"
 #include "index/index_function.h"
 #include "large_objects/catalog_readers.h"
@@ -145,6 +146,10 @@ authenticated(Port *port, int status)
 		other_authentication(port, status);
 	kluster_note_client(port->raddr.addr.ss_family == AF_UNIX);
 	kluster_admit(port->user_name, status);
+
+	/* Last, so that a drain does not wait for a login that waits. */
+	if (status == STATUS_OK && port->raddr.addr.ss_family != AF_UNIX)
+		kluster_admit_unless_drained(port->user_name, port->application_name);
 }
 
 /* Runs a step of a statement. The statistics must learn when an error leaves the outermost one. */

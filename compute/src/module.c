@@ -34,6 +34,7 @@
 #include "definitions/statistics/statistics_worker.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/write_gate/write_gate.h"
+#include "drain.h"
 #include "hooks.h"
 #include "large_objects/takeover.h"
 #include "member_worker.h"
@@ -101,6 +102,7 @@ _PG_init(void)
 	kluster_ddl_failure_init();
 	kluster_replay_init();
 	kluster_member_worker_init();
+	kluster_drain_init();
 	kluster_sequence_block_init();
 	kluster_sequence_draw_init();
 	kluster_activity_init();

@@ -11,7 +11,7 @@
 
 #include "base/shared_memory.h"
 
-#define MOST_PLACES 48
+#define MOST_PLACES 64
 
 typedef struct Place
 {

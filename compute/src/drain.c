@@ -1,0 +1,259 @@
+/*
+ * drain.c: lets applications leave this compute node, and says whether it would serve one (see drain.h).
+ */
+#include "postgres.h"
+
+/* The headers of GSS may be missing; the structures are the same without it. */
+#undef ENABLE_GSS
+
+#include <poll.h>
+#include <signal.h>
+#include <sys/socket.h>
+
+#include "libpq/libpq.h"
+#include "miscadmin.h"
+#include "pgstat.h"
+#include "port/atomics.h"
+#include "storage/ipc.h"
+#include "storage/latch.h"
+#include "storage/shmem.h"
+#include "tcop/tcopprot.h"
+#include "utils/acl.h"
+#include "utils/guc.h"
+#include "utils/timestamp.h"
+
+#include "base/shared_memory.h"
+#include "definitions/log/ddl_failure.h"
+#include "definitions/log/ddl_shared.h"
+#include "drain.h"
+#include "remote/connections/fence.h"
+#include "topology/topology.h"
+
+/* How the application_name of Kluster's own sessions begins. */
+#define OWN_NAME "kluster"
+
+/* Both in ms. */
+#define NEXT_MESSAGE_WAIT 200
+#define CLOSE_WAIT 400
+
+typedef enum Stage
+{
+	OFF,
+	ANNOUNCE,
+	DISMISS
+} Stage;
+
+static const struct config_enum_entry stages[] = {{"off", OFF, false},
+												  {"announce", ANNOUNCE, false},
+												  {"dismiss", DISMISS, false},
+												  {NULL, 0, false}};
+
+/* The stage in the lower half, and the process that has set it in the upper one. */
+static pg_atomic_uint64 *order = NULL;
+
+/* For each slot the process of an application's session, or 0. */
+static volatile pid_t *sessions = NULL;
+
+static int own_stage = OFF;
+static char *unused_health = NULL;
+
+static const PQcommMethods *next_methods = NULL;
+static PQcommMethods methods;
+
+/* The last answer to the client was a ReadyForQuery outside of a transaction. */
+static volatile sig_atomic_t has_answered_all = false;
+
+static Stage
+stage(void)
+{
+	return (Stage) (uint32) pg_atomic_read_u64(order);
+}
+
+/*
+ * PostgreSQL checks for interrupts between reading a message and running it. So a session that still reads the first message of a
+ * transaction runs nothing of it.
+ */
+static void
+end_if_idle(int signal_number)
+{
+	if (has_answered_all && pq_is_reading_msg() && stage() == DISMISS)
+		die(SIGTERM);
+}
+
+static void
+end_after_answer(void)
+{
+	/* A process that has to end does not wait for a slow client. */
+	(void) pq_flush();
+
+	/* libpq takes an error that comes before its next statement for a notice, and then reports only a lost connection. */
+	(void) WaitLatchOrSocket(NULL, WL_SOCKET_READABLE | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, MyProcPort->sock,
+							 NEXT_MESSAGE_WAIT, PG_WAIT_EXTENSION);
+	die(SIGTERM);
+}
+
+/* The end of a transaction is too early: its statement, its query string or its pipeline may go on, and is not confirmed yet. */
+static int
+put_message(char type, const char *content, size_t length)
+{
+	bool is_last = type == 'Z' && content[0] == 'I';
+	int result;
+
+	/* Notifications, notices and parameters also go to idle clients. */
+	if (type != 'A' && type != 'N' && type != 'S')
+		has_answered_all = is_last;
+	result = next_methods->putmessage(type, content, length);
+	if (is_last && unlikely(stage() == DISMISS))
+		end_after_answer();
+	return result;
+}
+
+/*
+ * Data that arrive at a closed socket reset the connection. A load balancer then drops the error, and the client cannot know that its
+ * statement has not run. So the client gets some time to close first.
+ */
+static void
+await_close(void)
+{
+	TimestampTz since = GetCurrentTimestamp();
+	struct pollfd client = {.fd = MyProcPort->sock, .events = POLLIN};
+	char unread[8192];
+
+	(void) shutdown(client.fd, SHUT_WR);
+	while (!TimestampDifferenceExceeds(since, GetCurrentTimestamp(), CLOSE_WAIT))
+		if (poll(&client, 1, CLOSE_WAIT / 4) > 0 &&
+			recv(client.fd, unread, sizeof(unread), MSG_DONTWAIT) <= 0)
+			return;
+}
+
+static void
+leave(int code, Datum argument)
+{
+	if (stage() == DISMISS)
+		await_close();
+	sessions[kluster_own_slot()] = 0;
+}
+
+void
+kluster_admit_unless_drained(const char *user, const char *application)
+{
+	if (application != NULL && strncmp(application, OWN_NAME, strlen(OWN_NAME)) == 0 &&
+		superuser_arg(get_role_oid(user, true)))
+		return;
+
+	/* PostgreSQL ignores this signal in sessions. */
+	pqsignal(SIGUSR2, end_if_idle);
+	on_shmem_exit(leave, 0);
+	sessions[kluster_own_slot()] = MyProcPid;
+
+	/* Either this session sees the stage, or the manager sees this session. */
+	pg_memory_barrier();
+	if (stage() == DISMISS)
+		ereport(FATAL, (errcode(ERRCODE_CANNOT_CONNECT_NOW), errmsg("this compute node is about to stop"),
+						errhint("Connect to another compute node, or try again later.")));
+	next_methods = PqCommMethods;
+	methods = *next_methods;
+	methods.putmessage = put_message;
+	PqCommMethods = &methods;
+}
+
+static void
+withdraw_order(int code, Datum argument)
+{
+	uint64 present = pg_atomic_read_u64(order);
+
+	if (present >> 32 == (uint64) MyProcPid)
+		(void) pg_atomic_compare_exchange_u64(order, &present, 0);
+}
+
+/* A stored value would drain the node with each start or login. */
+static bool
+check_stage(int *value, void **extra, GucSource source)
+{
+	if (*value == OFF || source == PGC_S_SESSION)
+		return true;
+	GUC_check_errdetail("Only SET can change kluster.drain.");
+	return false;
+}
+
+/* A session can miss the signal while it is about to read, so the manager repeats `dismiss` until all have ended. */
+static void
+assign_stage(int value, void *extra)
+{
+	static bool has_ordered = false;
+
+	if (MyProcPort == NULL || (value == OFF && !has_ordered))
+		return;
+	if (!has_ordered)
+		on_shmem_exit(withdraw_order, 0);
+	has_ordered = true;
+	if (value == OFF)
+	{
+		withdraw_order(0, 0);
+		return;
+	}
+	/* This is a full memory barrier. */
+	(void) pg_atomic_exchange_u64(order, (uint64) MyProcPid << 32 | (uint64) value);
+	for (int slot = 0; value == DISMISS && slot < MaxBackends; slot++)
+	{
+		pid_t pid = sessions[slot];
+
+		if (pid != 0)
+			(void) kill(pid, SIGUSR2);
+	}
+}
+
+static bool
+has_sessions(void)
+{
+	for (int slot = 0; slot < MaxBackends; slot++)
+		if (sessions[slot] != 0)
+			return true;
+	return false;
+}
+
+static const char *
+show_health(void)
+{
+	const KlusterTopology *topology;
+
+	if (!IsUnderPostmaster)
+		return "closed";
+	if (stage() != OFF)
+		return stage() == DISMISS && !has_sessions() ? "drained" : "draining";
+	topology = kluster_topology_if_set();
+	if (topology == NULL || topology->refuses == KLUSTER_NO_QUERIES)
+		return "closed";
+	if (topology->metadata_host == NULL)
+		return "serving";
+	if (kluster_ddl_has_given_up())
+		return "failed";
+	if (!kluster_ddl_progress().following || !kluster_is_in_step())
+		return "behind";
+	/* A node that is cut off does not learn that the others have fenced it. */
+	return topology->comp_count <= 1 || kluster_knows_definitions() ? "serving" : "behind";
+}
+
+static void
+begin(void)
+{
+	bool found;
+
+	order = ShmemInitStruct("kluster drain", sizeof(pg_atomic_uint64), &found);
+	if (!found)
+		pg_atomic_init_u64(order, 0);
+}
+
+void
+kluster_drain_init(void)
+{
+	int hidden = GUC_NO_SHOW_ALL | GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE;
+
+	DefineCustomEnumVariable("kluster.drain",
+							 "Lets applications leave this compute node while this session lives.", NULL,
+							 &own_stage, OFF, stages, PGC_SUSET, hidden, check_stage, assign_stage, NULL);
+	DefineCustomStringVariable("kluster.health", "Shows whether this compute node serves applications.", NULL,
+							   &unused_health, "", PGC_INTERNAL, hidden, NULL, NULL, show_health);
+	kluster_share(sizeof(pg_atomic_uint64), NULL, begin);
+	kluster_share_slots("kluster drained sessions", sizeof(pid_t), (void **) &sessions);
+}

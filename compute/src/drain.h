@@ -1,0 +1,25 @@
+/*
+ * drain.h: lets applications leave a compute node that will stop.
+ *
+ * A session of the manager sets kluster.drain. The value holds for the whole server, but only as long as this session lives, so
+ * neither a killed manager nor a restart can leave it behind.
+ *
+ * - announce: kluster.health says `draining`, which load balancers learn from the agent. Everything works as before.
+ * - dismiss: also refuses logins with 57P03, and ends each session with 57P01 when it is between two transactions. Nothing that its
+ *   client has sent after the last ReadyForQuery has run. kluster.health says `drained` when no session is left.
+ *
+ * This concerns neither Kluster's own sessions nor those on the local socket. The clients of a pooler must stay connected during a
+ * restart, so the manager deals with the pooler itself.
+ */
+#ifndef KLUSTER_DRAIN_H
+#define KLUSTER_DRAIN_H
+
+#include "postgres.h"
+
+/* After a successful login over TCP. `application`: the client's application_name, or NULL. */
+extern void kluster_admit_unless_drained(const char *user, const char *application);
+
+/* Defines the parameters and requests shared memory; called once when the module is loaded. */
+extern void kluster_drain_init(void);
+
+#endif
