@@ -7,6 +7,7 @@ import type {
 import type { DefinitionSnapshot, SnapshotTrial } from '../core/definition-snapshot.ts';
 import type { ErrorName } from '../core/errors/catalogue.ts';
 import type { MysqlFigure, PostgresFigure } from '../core/figures.ts';
+import type { InstanceId } from '../core/ids.ts';
 import type { Metric } from '../core/metrics.ts';
 import type { MetricSelection } from './collectors.ts';
 import type { EngineUser } from '../system/engine-user.ts';
@@ -263,6 +264,10 @@ export interface EngineCapabilities {
   readonly snapshotDefinitions?: (application: string, signal: AbortSignal) => Promise<DefinitionSnapshot>;
   /** Loads a snapshot into an empty server beside the compute node. Returns why it does not load, or null. */
   readonly trySnapshot?: (trial: SnapshotTrial, signal: AbortSignal) => Promise<string | null>;
+  /** For a compute node: whether it would serve an application now. Answers within a second, and never fails. */
+  readonly serves?: () => Promise<boolean>;
+  /** For a server that passes clients on: the compute node on this machine that gets them. */
+  readonly passesTo?: InstanceId;
   /** Missing if the engine has no metrics. */
   readonly exporter?: EngineExporter;
 }

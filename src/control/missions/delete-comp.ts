@@ -2,8 +2,9 @@ import Type from 'typebox';
 import { Check } from 'typebox/value';
 import { topologyChanged } from '../catalog/topology-changed.ts';
 import { KlusterError, type Violation } from '../../base/core/errors/kluster-error.ts';
-import { clusterId, computeNodeId } from '../../base/core/ids.ts';
+import { clusterId, computeNodeId, instanceId } from '../../base/core/ids.ts';
 import type { JsonObject } from '../../base/core/json.ts';
+import { isInUse } from '../../base/core/model.ts';
 import { identifier } from '../../base/core/parameters/fields.ts';
 import { endBranchesOf } from '../ha/watch/branches.ts';
 import { defineMission, type JobView } from '../jobs/mission.ts';
@@ -18,6 +19,7 @@ import type { WholeCluster } from './clusters/whole-cluster.ts';
 import { instancePlace, instancePlaceOf, removalStep } from './nodes/removal.ts';
 import { parasViolation } from '../../base/core/parameters/violation.ts';
 import { catalogStep } from './catalog-step.ts';
+import { drainAndStop } from './restarts/drain-compute-node.ts';
 
 /** `paras` of delete_comp, with the error code that clients know for each rule. */
 const deleteCompParas = Type.Object({
@@ -109,6 +111,7 @@ async function prepareDeleteComp(
 /**
  * There is no undo from the first step on.
  *
+ * 0. Let its applications leave, and stop it.
  * 1. Deactivate the compute node, and remove it with its proxy and its pooler.
  * 2. End its prepared transactions on the shards as decided in the commit log.
  * 3. Delete it from the catalog. Its partition of the commit log stays as long as it has decisions.
@@ -117,6 +120,7 @@ async function prepareDeleteComp(
 function deleteCompPlan(prepared: DeleteCompPrepared): Group<Services> {
   return serial('delete_comp', `delete ${prepared.comp.name} of ${prepared.clusterName}`, [
     pointOfNoReturn,
+    drain(prepared),
     ...deleteCompSteps(prepared),
     updateComputeNodes(prepared.others),
   ]);
@@ -134,6 +138,36 @@ export function deleteCompSteps(deletion: Deletion): readonly Step<Services>[] {
     endBranches(deletion),
     forget(deletion),
   ];
+}
+
+/** A node that cannot be drained is deleted all the same. */
+function drain({ clusterId: cluster, comp, place }: Deletion): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'drain',
+    title: `let the transactions of ${comp.name} end, and stop it`,
+    deadlineMs: 300_000,
+    async run(context) {
+      const { services, signal } = context;
+      const { database, computeNodes } = services.catalog;
+      const id = computeNodeId(comp.id);
+      const node = await database.read((sql) => computeNodes.find(sql, id), signal);
+      if (node === undefined || services.liveness.isSilent(place.hostaddr)) return null;
+      try {
+        await drainAndStop(context, { ...place, nodeId: id, clusterId: clusterId(cluster) }, async () => {
+          if (isInUse(node))
+            await database.write((sql) => computeNodes.setStatus(sql, id, 'manual_stop'), signal);
+          // Its files are not needed, and it may hang.
+          await services.agents.of(place).stop(instanceId(place.instanceId), 'immediate', { signal });
+        });
+      } catch (error) {
+        const isGone =
+          error instanceof KlusterError && ['agent_unreachable', 'instance_not_found'].includes(error.kind);
+        if (!isGone || signal.aborted) throw error;
+      }
+      return null;
+    },
+  };
 }
 
 function withdraw({ clusterId: cluster, comp }: Deletion): Step<Services> {

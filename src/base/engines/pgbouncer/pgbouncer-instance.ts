@@ -1,7 +1,7 @@
 import { hasCode } from '../../core/errors/has-code.ts';
 import { exporterPortOffset } from '../../core/exporter-port.ts';
-import { instanceId } from '../../core/ids.ts';
-import { within } from '../../core/timing.ts';
+import { instanceId, type InstanceId } from '../../core/ids.ts';
+import { sleep, within } from '../../core/timing.ts';
 import { generatePassword } from '../../core/trust/seal.ts';
 import type { EngineCommand, EngineExporter, EngineInstance, HeartbeatSession } from '../engine.ts';
 import type { EngineInstallation } from '../installation/engine-installation.ts';
@@ -11,7 +11,7 @@ import type { CertificateFiles } from '../machine-certificate.ts';
 import { withAgentSession } from '../postgres/agent-session.ts';
 import { postgresLayout } from '../postgres/layout.ts';
 import { readPlainFile } from '../../system/plain-file.ts';
-import { findByArgument, sendSignal } from '../../system/process-identity.ts';
+import { findByArgument, isAlive, sendSignal } from '../../system/process-identity.ts';
 import { replaceFile } from '../../system/replace-file.ts';
 import { cleanEnvironment } from '../../system/run-program.ts';
 import type { SqlRow } from '../sql.ts';
@@ -30,6 +30,10 @@ const connectMs = 1000;
 const longestHoldMs = 110_000;
 /** In ms; PAUSE takes effect at once, but answers only when all transactions have ended. */
 const pauseAnswerMs = 200;
+
+/** In ms; time for open transactions before the pooler ends. */
+const lastTransactionsMs = 5000;
+const pollMs = 20;
 
 type Ask = (command: string) => Promise<readonly SqlRow[]>;
 
@@ -50,6 +54,7 @@ export class PgbouncerInstance implements EngineInstance {
   /** Ends all connections, as PostgreSQL's fast shutdown does. */
   readonly stopSignal = 'SIGQUIT';
   readonly keepsNoData = true;
+  readonly passesTo: InstanceId;
   readonly exporter: EngineExporter;
   readonly #input: PgbouncerInstanceInput;
   readonly #layout: PgbouncerLayout;
@@ -69,6 +74,7 @@ export class PgbouncerInstance implements EngineInstance {
     this.hostaddr = spec.hostaddr;
     this.ports = [spec.port];
     this.mark = this.#layout.configuration;
+    this.passesTo = instanceId(spec.server.instanceId);
     this.exporter = {
       port: spec.port + exporterPortOffset.computer,
       upName: 'pgbouncer_up',
@@ -95,7 +101,7 @@ export class PgbouncerInstance implements EngineInstance {
 
   async #writeConfiguration(certificate: CertificateFiles | null): Promise<void> {
     const { spec, user } = this.#input;
-    const { sockets } = postgresLayout(instanceId(spec.server.instanceId), spec);
+    const { sockets } = postgresLayout(this.passesTo, spec);
     const text = pgbouncerConfiguration({ spec, layout: this.#layout, sockets, certificate });
     await replaceFile(this.#layout.configuration, text, user);
   }
@@ -136,6 +142,15 @@ export class PgbouncerInstance implements EngineInstance {
       });
     };
     this.#holdTimer = setTimeout(resume, delayMs).unref();
+  }
+
+  /** After SIGINT it closes its port, refuses each next transaction with an error, and ends with the last open one. */
+  async mayEndInOrder(signal: AbortSignal): Promise<boolean> {
+    const processes = findByArgument(this.mark, this.user.uid);
+    for (const process of processes) sendSignal(process, 'SIGINT');
+    const deadline = performance.now() + lastTransactionsMs;
+    while (processes.some(isAlive) && performance.now() < deadline) await sleep(pollMs, signal);
+    return true;
   }
 
   async command(): Promise<EngineCommand> {

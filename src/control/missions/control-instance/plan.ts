@@ -6,6 +6,8 @@ import { serial, type Group, type Step, type StepContext } from '../../jobs/plan
 import type { Services } from '../../jobs/services.ts';
 import { handOverSteps } from '../manual-switch/plan.ts';
 import { restartRetry } from '../nodes/instances.ts';
+import { awaitAdmission, drainAndRestart, drainAndStop } from '../restarts/drain-compute-node.ts';
+import { resumePoolers } from '../restarts/poolers.ts';
 import { awaitReplication } from './await-replication.ts';
 import {
   controlledAt,
@@ -66,7 +68,19 @@ const startedStatus = ({ shardId: shard }: ControlInstancePrepared): NodeStatus 
 
 async function startNow(context: Context, target: ControlInstancePrepared): Promise<void> {
   await context.services.agents.of(target).start(instanceId(target.instanceId), { signal: context.signal });
-  await setStatus(context, target, startedStatus(target));
+  const { kind, node } = await setStatus(context, target, startedStatus(target));
+  if (kind === 'compute') await resumePoolers(context, node.clusterId, node.id);
+}
+
+/** Does the work, for a compute node after its applications have left. */
+async function drained(
+  context: Context,
+  target: ControlInstancePrepared,
+  drain: typeof drainAndStop,
+  work: () => Promise<void>,
+): Promise<void> {
+  const { kind, node } = await controlledAt(context.services, target, context.signal);
+  await (kind === 'compute' ? drain(context, { ...node, nodeId: node.id }, work) : work());
 }
 
 async function stopNow(context: Context, target: ControlInstancePrepared): Promise<void> {
@@ -116,7 +130,8 @@ function stop(target: ControlInstancePrepared): Step<Services> {
     title: `stop ${target.instanceId}`,
     deadlineMs: engineDeadlineMs,
     retry: restartRetry,
-    run: (context) => alone(context, target, () => stopNow(context, target)),
+    run: (context) =>
+      alone(context, target, () => drained(context, target, drainAndStop, () => stopNow(context, target))),
     async undo(context) {
       await alone(context, target, () => startNow(context, target));
     },
@@ -131,11 +146,13 @@ function restart(target: ControlInstancePrepared): Step<Services> {
     deadlineMs: engineDeadlineMs,
     retry: restartRetry,
     run: (context) =>
-      alone(context, target, async () => {
-        if (target.killed) await end(context, target);
-        else await restartOnce(context, target);
-        await startNow(context, target);
-      }),
+      alone(context, target, () =>
+        drained(context, target, drainAndRestart, async () => {
+          if (target.killed) await end(context, target);
+          else await restartOnce(context, target);
+          await startNow(context, target);
+        }),
+      ),
   };
 }
 
@@ -156,8 +173,11 @@ function serve(target: ControlInstancePrepared): Step<Services> {
     async run(context) {
       const { catalog } = context.services;
       const { kind, node } = await controlledAt(context.services, target, context.signal);
-      if (kind === 'compute') await checkComputeNode(catalog, node.id, context.signal);
-      else if (kind === 'storage') await awaitReplication(context, node);
+      if (kind === 'storage') await awaitReplication(context, node);
+      if (kind === 'compute') {
+        await checkComputeNode(catalog, node.id, context.signal);
+        await awaitAdmission(context, { ...node, nodeId: node.id });
+      }
       return null;
     },
   };

@@ -13,7 +13,8 @@ import { readClusterAccounts } from '../nodes/accounts.ts';
 import { restartRetry } from '../nodes/instances.ts';
 import { instancePlaceOf } from '../nodes/removal.ts';
 import { proxyOf, recordProxies, startProxies } from '../proxies/start-proxies.ts';
-import { drainComputeNode, restartComputeNode } from '../restarts/compute-node.ts';
+import { restartComputeNode } from '../restarts/compute-node.ts';
+import { drainAndStop } from '../restarts/drain-compute-node.ts';
 import { restartedNodeOf } from '../restarts/restart.ts';
 import { restartDeadlineMs } from '../restarts/steps.ts';
 import {
@@ -134,8 +135,9 @@ function drainStep({ clusterId: cluster, old, successor }: NewComputeNode): Step
         for (const { instanceId: id, kind } of successor.proxies)
           await ports.handOver(sql, id, proxyOf({ name: kind }, successor.instanceId));
       }, signal);
-      await drainComputeNode(context, clusterId(cluster), old);
-      await services.agents.of(old).stop(instanceId(old.instanceId), 'fast', { signal });
+      await drainAndStop(context, { ...old, clusterId: clusterId(cluster) }, async () => {
+        await services.agents.of(old).stop(instanceId(old.instanceId), 'fast', { signal });
+      });
       return null;
     },
   };
