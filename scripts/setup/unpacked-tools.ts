@@ -11,10 +11,15 @@ const networkAdvice = 'Check the network and the package sources of this machine
 /**
  * Servers that only tests need. They are not installed into the host's system.
  */
-const fetchers = { sshd: unpackSshd, hadoop: copyHadoop, prometheus: unpackPrometheus } as const;
+const fetchers = {
+  sshd: unpackSshd,
+  hadoop: copyHadoop,
+  prometheus: unpackPrometheus,
+  haproxy: unpackHaproxy,
+} as const;
 
 export type UnpackedTool = keyof typeof fetchers;
-export const unpackedTools: readonly UnpackedTool[] = ['sshd', 'hadoop', 'prometheus'];
+export const unpackedTools: readonly UnpackedTool[] = ['sshd', 'hadoop', 'prometheus', 'haproxy'];
 
 /** The directory of a tool; it exists only when the tool is complete. */
 const placeOf = (tool: UnpackedTool): string => join(enginesDirectory(), 'test-tools', tool);
@@ -72,6 +77,19 @@ async function unpackSshd(directory: string): Promise<void> {
 async function unpackPrometheus(directory: string): Promise<void> {
   await runOrFail(download('prometheus'), networkAdvice, { deadlineMs: downloadDeadlineMs, directory });
   await unpackAll(directory);
+}
+
+/** Not installed, because Debian's package would start a service. Each release needs other libraries. */
+async function unpackHaproxy(directory: string): Promise<void> {
+  const options = { deadlineMs: downloadDeadlineMs, directory };
+  const { stdout } = await runProgram(
+    ['apt-get', '--simulate', '--no-install-recommends', 'install', 'haproxy'],
+    options,
+  );
+  const libraries = [...stdout.matchAll(/^Inst (lib\S+) \(/gm)].map(([, name = '']) => name);
+  for (const name of ['haproxy', ...libraries]) await runOrFail(download(name), networkAdvice, options);
+  await unpackAll(directory);
+  await mkdir(join(directory, 'usr/lib'), { recursive: true });
 }
 
 async function unpackAll(directory: string): Promise<void> {

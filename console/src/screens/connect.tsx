@@ -1,4 +1,5 @@
 import type { ClusterMapJson } from '../../../src/base/client/index.ts';
+import { urlHost } from '../../../src/base/core/url-host.ts';
 import { useApplicationUser } from '../data/application-user.ts';
 import { clusterWord } from '../data/cluster-word.ts';
 import { useWords } from '../data/settings.tsx';
@@ -13,9 +14,14 @@ export function Connect({ cluster }: { readonly cluster: ClusterMapJson }) {
   const { hostaddr } = comp;
   const port = String(comp.port);
   const name = clusterWord(cluster);
+  const addresses = cluster.comps
+    .filter(({ status }) => status !== 'creating' && status !== 'deleted')
+    .map((one) => `${urlHost(one.hostaddr)}:${String(one.port)}`);
+  const all = addresses.length > 1 ? ' --all' : '';
+  const servers = addresses.length > 1 ? addresses.join(',') : `${urlHost(hostaddr)}:${port}`;
   const lines = [
-    ['psql', `psql "$(kluster url --cluster ${name} --application)"`],
-    ['JDBC', `jdbc:postgresql://${hostaddr}:${port}/postgres?user=${user}&password=…`],
+    ['psql', `psql "$(kluster url --cluster ${name} --application${all})"`],
+    ['JDBC', `jdbc:postgresql://${servers}/postgres?user=${user}&password=…`],
     [
       'Python',
       `psycopg.connect(host="${hostaddr}", port=${port}, user="${user}", password="…", dbname="postgres")`,
@@ -33,13 +39,13 @@ export function Connect({ cluster }: { readonly cluster: ClusterMapJson }) {
         <CopyLine key={label} label={label} text={text} />
       ))}
       {pooler !== undefined && (
-        <CopyLine label={words.map.pooler} text={`kluster url --cluster ${name} --${pooler}`} />
+        <CopyLine label={words.map.pooler} text={`kluster url --cluster ${name} --${pooler}${all}`} />
       )}
       {proxy !== undefined && (
         <CopyLine label="MySQL" text={`mysql -h ${proxy.hostaddr} -P ${String(proxy.port)} -u ${user} -p`} />
       )}
       <p className="quiet">{words.cluster.password}</p>
-      <CopyLine text={`kluster url --cluster ${name} --application`} />
+      <CopyLine text={`kluster url --cluster ${name} --application${all}`} />
     </section>
   );
 }

@@ -12,14 +12,18 @@ export interface ExporterServerOptions {
   readonly access: MetricAccess;
   /** Produces the text for /metrics. */
   metrics(): Promise<string>;
+  /** The answer for /health; missing if applications do not connect to the instance. */
+  readonly serves?: () => Promise<boolean>;
   readonly logger: Logger;
 }
 
 /** The port may be in use for some time, because it can be in the range of outgoing connections. */
 const retry = { firstDelayMs: 250, maximumDelayMs: 15_000 };
 const requestTimeoutMs = 10_000;
+/** HAProxy sends OPTIONS by default. */
+const healthMethods = ['GET', 'HEAD', 'OPTIONS'];
 
-/** The HTTP server for the metrics of one instance. It opens as soon as its port is free. */
+/** The HTTP server for the metrics and the health check of one instance. It opens as soon as its port is free. */
 export class ExporterServer {
   readonly #options: ExporterServerOptions;
   readonly #closed = new AbortController();
@@ -79,6 +83,13 @@ export class ExporterServer {
     };
     try {
       const [path] = (request.url ?? '').split('?', 1);
+      const { serves } = this.#options;
+      // Needs no token, because it tells no more than an attempt to log in.
+      if (path === '/health' && serves !== undefined && healthMethods.includes(request.method ?? '')) {
+        if (await serves()) reply(200, 'available\n');
+        else reply(503, 'unavailable\n');
+        return;
+      }
       if (request.method !== 'GET' || path !== '/metrics') {
         reply(404, 'The metrics are at /metrics.\n');
         return;

@@ -91,7 +91,7 @@ export class Exporters {
   #exporterOf(instance: Instance): Exporter | null {
     const { access, logger } = this.#options;
     const { instanceId, spec } = instance.record;
-    const { exporter, hostaddr } = instance.engine;
+    const { exporter, hostaddr, serves, passesTo } = instance.engine;
     if (exporter === undefined) return null;
     const { cluster = '', shard } = spec.labels;
     const metrics = new InstanceMetrics({
@@ -106,8 +106,20 @@ export class Exporters {
       at: { hostaddr, port: exporter.port },
       access,
       metrics: async () => (await metrics.read()).text,
+      ...((serves ?? passesTo) !== undefined && { serves: () => this.#serves(instanceId) }),
       logger,
     });
     return { server, metrics };
+  }
+
+  /** Whether an application would be served there now. */
+  async #serves(id: InstanceId): Promise<boolean> {
+    // The compute node of a pooler may have been removed.
+    if (!this.#exporters.has(id)) return false;
+    const instance = this.#options.instances.find(id);
+    const { state, health } = instance.view();
+    if (state !== 'running' || health?.answers === false) return false;
+    const { serves, passesTo } = instance.engine;
+    return passesTo === undefined ? (await serves?.()) === true : this.#serves(passesTo);
   }
 }

@@ -1,3 +1,4 @@
+import type { HostPort } from '../../base/core/model.ts';
 import { urlHost } from '../../base/core/url-host.ts';
 
 /** Address of a server and its administrator account. */
@@ -5,6 +6,8 @@ export interface ServerAccess {
   readonly engine: 'mysql' | 'postgres';
   readonly hostaddr: string;
   readonly port: number;
+  /** Further servers, which drivers of PostgreSQL try after the first one. */
+  readonly others?: readonly HostPort[];
   readonly user: string;
   readonly password: string;
   readonly database?: string;
@@ -29,8 +32,38 @@ function percentEncode(text: string): string {
  */
 export function connectionUrl(access: ServerAccess): string {
   const account = `${percentEncode(access.user)}:${percentEncode(access.password)}`;
-  const database = access.database === undefined ? '' : percentEncode(access.database);
-  const url = `${access.engine}://${account}@${urlHost(access.hostaddr)}:${String(access.port)}/${database}`;
-  if (access.engine === 'mysql' || access.authority === undefined) return url;
-  return `${url}?sslmode=verify-full&sslrootcert=${percentEncode(access.authority)}`;
+  const url = `${access.engine}://${account}@${placeOf(access)}`;
+  if (access.engine === 'mysql') return url;
+  return withParameters(url, {
+    ...verification(access),
+    ...(access.others !== undefined && { connect_timeout: connectSeconds }),
+  });
+}
+
+/** The JDBC driver of PostgreSQL takes the account only as parameters. */
+export function jdbcUrl(access: ServerAccess): string {
+  return withParameters(`jdbc:postgresql://${placeOf(access)}`, {
+    user: access.user,
+    password: access.password,
+    ...verification(access),
+    ...(access.others !== undefined && { connectTimeout: connectSeconds, loadBalanceHosts: 'true' }),
+  });
+}
+
+/** Without a limit, libpq waits minutes for a lost machine before it tries the next one. */
+const connectSeconds = '5';
+
+function placeOf(access: ServerAccess): string {
+  const servers = [access, ...(access.others ?? [])].map(
+    ({ hostaddr, port }) => `${urlHost(hostaddr)}:${String(port)}`,
+  );
+  return `${servers.join(',')}/${percentEncode(access.database ?? '')}`;
+}
+
+const verification = ({ authority }: ServerAccess): Readonly<Record<string, string>> =>
+  authority === undefined ? {} : { sslmode: 'verify-full', sslrootcert: authority };
+
+function withParameters(url: string, parameters: Readonly<Record<string, string>>): string {
+  const pairs = Object.entries(parameters).map(([name, value]) => `${name}=${percentEncode(value)}`);
+  return pairs.length === 0 ? url : `${url}?${pairs.join('&')}`;
 }

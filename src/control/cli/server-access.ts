@@ -4,7 +4,13 @@ import { MetadataDatabase } from '../catalog/database/database.ts';
 import { isTemporaryCluster } from '../../base/core/backups/temporary-cluster.ts';
 import { hasCode } from '../../base/core/errors/has-code.ts';
 import { KlusterError, errorText } from '../../base/core/errors/kluster-error.ts';
-import { colonAddress, type Cluster, type HostPort } from '../../base/core/model.ts';
+import {
+  colonAddress,
+  type Cluster,
+  type ComputeNode,
+  type HostPort,
+  type ProxyNode,
+} from '../../base/core/model.ts';
 import { parseHostPort } from '../../base/core/parameters/address.ts';
 import { called, type Named } from '../../base/core/parameters/names.ts';
 import { isSuperReadOnly } from '../../base/engines/mysql/replication/read-only.ts';
@@ -29,6 +35,8 @@ export interface ServerChoice {
   readonly application?: boolean;
   /** The server of this kind beside a compute node, with the account of applications. */
   readonly beside?: ProxyKind;
+  /** All compute nodes of the cluster, or the servers beside them. */
+  readonly all?: boolean;
 }
 
 /**
@@ -49,7 +57,8 @@ export async function serverAccess(
   return withCatalog(home, signal, async (catalog) => {
     const access = await clusterServer(catalog, wanted, signal);
     const certified = await catalog.database.read((sql) => catalog.certificates.list(sql), signal);
-    const until = certified.get(access.hostaddr)?.getTime() ?? 0;
+    const servers = [access, ...(access.others ?? [])];
+    const until = Math.min(...servers.map(({ hostaddr }) => certified.get(hostaddr)?.getTime() ?? 0));
     // Proxies have certificates of their own.
     if ((wanted.kind === 'beside' && access.engine === 'mysql') || until < Date.now()) return access;
     return { ...access, authority: home.serverAuthorityFile };
@@ -78,6 +87,8 @@ type Chosen = string | null;
 type WantedInCluster = {
   /** Null: the only one. */
   readonly cluster: string | null;
+  /** Those of all compute nodes, instead of one. */
+  readonly all?: true;
 } & (
   | { readonly kind: 'compute'; readonly comp: Chosen; readonly application: boolean }
   /** Beside this compute node. */
@@ -99,6 +110,7 @@ function nodeOf(text: string): string {
 /** The server selected by the options. Invalid options are reported before any connection is opened. */
 export function wantedServer(choice: ServerChoice): WantedServer {
   const { metadata, cluster = null, comp, shard, node, application = false, beside } = choice;
+  if (choice.all === true) refuseSingleServer(choice);
   if (metadata === true) {
     if (cluster !== null || comp !== undefined || shard !== undefined || node !== undefined) {
       throw usageError('--metadata cannot be combined with --cluster, --comp, --shard or --node');
@@ -109,9 +121,10 @@ export function wantedServer(choice: ServerChoice): WantedServer {
   if (comp !== undefined && shard !== undefined) throw usageError('--comp and --shard cannot be combined');
   if (shard === undefined) {
     if (node !== undefined) throw usageError('--node needs --shard');
+    const place = { cluster, comp: comp ?? null, ...(choice.all === true && { all: choice.all }) };
     return beside === undefined
-      ? { kind: 'compute', cluster, comp: comp ?? null, application }
-      : { kind: 'beside', proxy: beside, cluster, comp: comp ?? null };
+      ? { kind: 'compute', ...place, application }
+      : { kind: 'beside', proxy: beside, ...place };
   }
   refuseComputeOptions(choice, '--shard');
   return {
@@ -120,6 +133,16 @@ export function wantedServer(choice: ServerChoice): WantedServer {
     shard: shard === true ? null : shard,
     node: node === undefined ? null : nodeOf(node),
   };
+}
+
+function refuseSingleServer(choice: ServerChoice): void {
+  const single = (['metadata', 'comp', 'shard', 'node'] as const).find((name) => choice[name] !== undefined);
+  if (single !== undefined)
+    throw usageError(`--all names all compute nodes, so it cannot be combined with --${single}`);
+  if (choice.beside?.protocol === 'mysql')
+    throw usageError(
+      `--all cannot be combined with --${choice.beside.name}: a URL of MySQL names one server`,
+    );
 }
 
 function refuseComputeOptions({ application, beside }: ServerChoice, chosen: string): void {
@@ -193,6 +216,10 @@ async function clusterServer(
     throw new KlusterError('metadata', `the catalog has no ${purpose} account of cluster ${cluster.name}`);
   }
   const { hostaddr, port } = await addressOf(catalog, cluster, { wanted, signal });
+  if (wanted.all === true) {
+    const [first = { hostaddr, port }, ...others] = await allAddresses(catalog, cluster, { wanted, signal });
+    return { engine: 'postgres', ...first, others, ...account, database: 'postgres' };
+  }
   const protocol = wanted.kind === 'beside' ? wanted.proxy.protocol : null;
   return wanted.kind === 'compute' || protocol === 'postgres'
     ? { engine: 'postgres', hostaddr, port, ...account, database: 'postgres' }
@@ -204,6 +231,24 @@ function purposeOf(wanted: WantedInCluster): string {
   if (wanted.kind === 'storage') return 'management';
   if (wanted.kind === 'compute' && !wanted.application) return 'compute_superuser';
   return 'application';
+}
+
+/** Stopped ones too, because applications keep their URL. */
+async function allAddresses(
+  { database, computeNodes, proxies }: Catalog,
+  { id: clusterId }: Cluster,
+  { wanted, signal }: { readonly wanted: WantedInCluster; readonly signal: AbortSignal },
+): Promise<readonly HostPort[]> {
+  const servers = await database.read<readonly (ComputeNode | ProxyNode)[]>(
+    async (sql) =>
+      wanted.kind === 'beside'
+        ? (await proxies.list(sql, clusterId)).filter(({ kind }) => kind === wanted.proxy.name)
+        : computeNodes.list(sql, { clusterId }),
+    signal,
+  );
+  return servers
+    .filter(({ status }) => status !== 'creating' && status !== 'deleted')
+    .map(({ hostaddr, port }) => ({ hostaddr, port }));
 }
 
 async function addressOf(

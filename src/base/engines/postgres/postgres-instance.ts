@@ -1,7 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
-import type { Client } from 'pg';
+import type { Client, ClientConfig } from 'pg';
 import type { DefinitionSnapshot, SnapshotTrial } from '../../core/definition-snapshot.ts';
 import { unlessMissing } from '../../core/errors/has-code.ts';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
@@ -16,6 +16,7 @@ import { hasStatementsLibrary, requireExtension } from '../installation/postgres
 import { speaksTls } from '../installation/postgres-installation.ts';
 import { findByDirectory, sendSignal } from '../../system/process-identity.ts';
 import { withAgentSession } from './agent-session.ts';
+import { HealthProbe } from './health-probe.ts';
 import { sessionOptions } from './session-settings.ts';
 import { restoreAltered } from './altered-settings.ts';
 import { readPlainFile, removeFiles } from '../../system/plain-file.ts';
@@ -71,6 +72,7 @@ export class PostgresInstance implements EngineInstance {
   readonly exporter?: EngineExporter;
   readonly #input: PostgresInstanceInput;
   readonly #layout: PostgresLayout;
+  readonly #health: HealthProbe;
   /** The installation that has created or started this instance; null before this agent has done either. */
   #used: PostgresInstallation | null = null;
   /** Fingerprint of the certificate that the server has read; null if it is unknown. */
@@ -88,6 +90,7 @@ export class PostgresInstance implements EngineInstance {
     this.hostaddr = input.spec.hostaddr;
     this.ports = [input.spec.port];
     this.mark = `--config-file=${this.#layout.configuration}`;
+    this.#health = new HealthProbe(this.#server);
     if (input.spec.labels['cluster'] !== undefined) {
       this.exporter = {
         port: input.spec.port + exporterPortOffset.computer,
@@ -253,6 +256,8 @@ export class PostgresInstance implements EngineInstance {
     await this.#withSession({ signal, connectMs }, (session) => session.query('SELECT 1'));
   }
 
+  readonly serves = (): Promise<boolean> => this.#health.serves();
+
   async bootstrap(signal: AbortSignal): Promise<void> {
     try {
       await this.#withSession({ signal, connectMs: bootstrapConnectMs }, async (session) => {
@@ -283,9 +288,17 @@ export class PostgresInstance implements EngineInstance {
     }: { readonly signal: AbortSignal; readonly connectMs: number },
     work: (session: Client) => Promise<Result>,
   ): Promise<Result> {
-    const { sockets: host } = this.#layout;
+    return withAgentSession({ ...this.#server, connectionTimeoutMillis }, signal, work);
+  }
+
+  get #server(): ClientConfig {
     const { port } = this.#input.spec;
-    const server = { host, port, user: localRole, database: 'postgres', connectionTimeoutMillis };
-    return withAgentSession({ ...server, options: sessionOptions }, signal, work);
+    return {
+      host: this.#layout.sockets,
+      port,
+      user: localRole,
+      database: 'postgres',
+      options: sessionOptions,
+    };
   }
 }

@@ -2,13 +2,15 @@ import { Option, type Command } from 'commander';
 import { isLoopback } from '../../../base/core/url-host.ts';
 import { proxyKinds } from '../../../base/engines/proxy-kinds.ts';
 import { homeOf, type CliContext, type GlobalOptions } from '../context.ts';
-import { connectionUrl } from '../connection-url.ts';
+import { connectionUrl, jdbcUrl } from '../connection-url.ts';
+import { usageError } from '../exit.ts';
 import { serverAccess, type ServerChoice } from '../server-access.ts';
 import { printLine } from '../terminal.ts';
 
 interface UrlOptions extends ServerChoice {
   readonly sslrootcert?: string;
   readonly database?: string;
+  readonly jdbc?: boolean;
 }
 
 /** Options that select a database server. */
@@ -37,6 +39,9 @@ const proxyOptions = (): readonly Option[] =>
       .conflicts(proxyKinds.flatMap(({ name }) => (name === kind.name ? [] : [name]))),
   );
 
+const speaksMysql = ({ metadata, shard, beside }: ServerChoice): boolean =>
+  metadata === true || shard !== undefined || beside?.protocol === 'mysql';
+
 /**
  * `kluster url`: prints the connection URL of a server, with its password. Reads the files of the home, so no
  * manager is needed.
@@ -50,6 +55,8 @@ export function addUrlCommand(program: Command, context: CliContext): void {
         'Do not write it to logs. Only the owner of the installation can use this command.',
     );
   addServerOptions(command)
+    .option('--all', 'all compute nodes, or with --pooler all poolers: drivers take one that works')
+    .option('--jdbc', 'in the form for the JDBC driver of PostgreSQL')
     .option('--database <name>', 'the database (default on a compute node: postgres)')
     .option(
       '--sslrootcert <file>',
@@ -57,17 +64,20 @@ export function addUrlCommand(program: Command, context: CliContext): void {
     )
     .action(async () => {
       const options = command.optsWithGlobals<GlobalOptions & UrlOptions>();
+      if (options.jdbc === true && speaksMysql(options))
+        throw usageError('--jdbc needs a compute node or a pooler');
       const { authority, ...access } = await serverAccess(
         homeOf(context, options),
         options,
         context.interrupted,
       );
       // No other machine can take the place of a server on a loopback address.
-      const known = isLoopback(access.hostaddr) ? undefined : authority;
+      const isLocal = [access, ...(access.others ?? [])].every(({ hostaddr }) => isLoopback(hostaddr));
+      const known = isLocal ? undefined : authority;
       const file = options.sslrootcert ?? known;
       printLine(
         context.terminal,
-        connectionUrl({
+        (options.jdbc === true ? jdbcUrl : connectionUrl)({
           ...access,
           ...(options.database !== undefined && { database: options.database }),
           ...(file !== undefined && { authority: file }),
