@@ -180,3 +180,30 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: c, role: standby }
             exp_annotations: { summary: The pair of the standby cluster c has no standby that follows }
+  - name: a drained machine raises no alert
+    interval: 1m
+    input_series:
+      - series: kluster_machine_drained{machine="10.0.0.1"}
+        values: 1x20
+      - series: kluster_machine_up{machine="10.0.0.1"}
+        values: 0x20
+      - series: up{job="kluster",instance="10.0.0.1:35001"}
+        values: 0x20
+      - series: up{job="mysql",instance="10.0.0.1:57002"}
+        values: 0x20
+      - series: mysql_up{cluster="c",shard="shard_1",node="10.0.0.1:57001"}
+        values: 0x20
+      - series: kluster_compute_node_up{cluster="c",node="10.0.0.1:47001"}
+        values: 0x20
+      - series: kluster_compute_node_up{cluster="c",node="10.0.0.11:47001"}
+        values: 0x20
+    alert_rule_test:
+      - { eval_time: 19m, alertname: KlusterMachineDown, exp_alerts: [] }
+      - { eval_time: 19m, alertname: KlusterManagerDown, exp_alerts: [] }
+      - { eval_time: 19m, alertname: KlusterFiguresMissing, exp_alerts: [] }
+      - { eval_time: 19m, alertname: KlusterStorageNodeDown, exp_alerts: [] }
+      - eval_time: 19m
+        alertname: KlusterComputeNodeDown
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: c, node: '10.0.0.11:47001' }
+            exp_annotations: { summary: 'Compute node 10.0.0.11:47001 of c does not serve' }

@@ -3,7 +3,7 @@ groups:
   - name: kluster
     rules:
       - alert: KlusterManagerDown
-        expr: up{job="kluster"} == 0 or absent(up{job="kluster"})
+        expr: up{job="kluster"} == 0 unless on (instance) (label_replace(up, "machine", "$1", "instance", "[[]?(.*?)]?:[0-9]+") and on (machine) kluster_machine_drained) or absent(up{job="kluster"})
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -84,13 +84,13 @@ groups:
         annotations:
           summary: 'The newest backup of {{ $labels.cluster }} is more than two days old'
       - alert: KlusterMachineDown
-        expr: kluster_machine_up == 0
+        expr: kluster_machine_up == 0 unless on (machine) kluster_machine_drained
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: 'The agent of {{ $labels.machine }} does not answer'
       - alert: KlusterComputeNodeDown
-        expr: kluster_compute_node_up == 0
+        expr: kluster_compute_node_up == 0 unless on (node) (label_replace(kluster_compute_node_up, "machine", "$1", "node", "[[]?(.*?)]?:[0-9]+") and on (machine) kluster_machine_drained)
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -102,7 +102,7 @@ groups:
         annotations:
           summary: 'The manager checks shards later than it should'
       - alert: KlusterStorageNodeDown
-        expr: mysql_up == 0
+        expr: mysql_up == 0 unless on (node) (label_replace(mysql_up, "machine", "$1", "node", "[[]?(.*?)]?:[0-9]+") and on (machine) kluster_machine_drained)
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -114,7 +114,7 @@ groups:
         annotations:
           summary: 'Replica {{ $labels.node }} of {{ $labels.shard }} in {{ $labels.cluster }} is {{ $value }} seconds behind'
       - alert: KlusterFiguresMissing
-        expr: up{job=~"node|mysql|postgres"} == 0
+        expr: up{job=~"node|mysql|postgres"} == 0 unless on (instance) (label_replace(up, "machine", "$1", "instance", "[[]?(.*?)]?:[0-9]+") and on (machine) kluster_machine_drained)
         for: 5m
         labels: { severity: warning }
         annotations:

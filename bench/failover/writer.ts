@@ -9,10 +9,10 @@ export interface WriteTarget {
   close(): Promise<void>;
 }
 
-const pauseMs = 5;
+const defaultPauseMs = 5;
 const lookMs = 20;
 
-/** Writes numbered rows in sequence, one every 5 ms, and records the time of each acknowledgement. */
+/** Writes numbered rows in sequence, by default one every 5 ms, and records the time of each acknowledgement. */
 export class Writer {
   readonly acknowledged: number[] = [];
   /** Number of failed writes. */
@@ -25,10 +25,10 @@ export class Writer {
   readonly #running: Promise<void>;
 
   /** Row numbers start at `first`. */
-  constructor(target: WriteTarget, first: number) {
+  constructor(target: WriteTarget, first: number, pauseMs = defaultPauseMs) {
     this.#target = target;
     this.#next = first;
-    this.#running = this.#run();
+    this.#running = this.#run(pauseMs);
   }
 
   /** Resolves when a write was acknowledged that started after this call; rejects after `milliseconds`. */
@@ -61,7 +61,7 @@ export class Writer {
     await this.#target.close();
   }
 
-  async #run(): Promise<void> {
+  async #run(pauseMs: number): Promise<void> {
     while (!this.#stopped) {
       const id = this.#next++;
       const begun = performance.now();

@@ -1,9 +1,9 @@
 #!/bin/bash
-# Opens a terminal on a small machine inside this one, for the tutorial with three machines. Each small machine has
-# its own address, 10.77.0.1 to 10.77.0.3, and its own installation, in /var/lib/kluster-1 to /var/lib/kluster-3.
+# Opens a terminal on a small machine inside this one, for the tutorials with several machines. Each small machine has
+# its own address, 10.77.0.1 to 10.77.0.4, and its own installation, in /var/lib/kluster-1 to /var/lib/kluster-4.
 #
 #   docs/tutorials/machine.sh NUMBER [COMMAND…]   creates the machine if necessary, and runs a command or a shell there
-#   docs/tutorials/machine.sh remove              removes all three; their files stay
+#   docs/tutorials/machine.sh remove              removes all of them; their files stay
 set -eu
 network=kluster-network
 
@@ -31,9 +31,9 @@ connect_machine() {
 exists() { ip netns list | grep -q "^$1\b"; }
 
 case ${1-} in
-  [1-3]) ;;
+  [1-4]) ;;
   remove)
-    for name in kluster-1 kluster-2 kluster-3 "$network"; do
+    for name in kluster-1 kluster-2 kluster-3 kluster-4 "$network"; do
       if exists "$name"; then ip netns delete "$name"; fi
     done
     exit

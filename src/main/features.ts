@@ -3,6 +3,7 @@ import { activityFeature } from '../features/activity/feature.ts';
 import { backupsFeature } from '../features/backups/feature.ts';
 import { importsFeature } from '../features/imports/feature.ts';
 import { indexesFeature } from '../features/indexes/feature.ts';
+import { machinesFeature } from '../features/machines/feature.ts';
 import { movesFeature } from '../features/moves/feature.ts';
 import { rotationFeature } from '../features/rotation/feature.ts';
 import { standbyFeature } from '../features/standby/feature.ts';
@@ -16,4 +17,5 @@ export const features: readonly Feature[] = [
   importsFeature,
   standbyFeature,
   activityFeature,
+  machinesFeature,
 ];

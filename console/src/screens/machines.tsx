@@ -15,9 +15,14 @@ export function Machines() {
     <section className="page">
       <header className="page-head">
         <h1>{words.machines.title}</h1>
-        <Link to="/do/$type" params={{ type: 'create_machine' }} className="button primary">
-          {words.machines.add}
-        </Link>
+        <div className="buttons">
+          <Link to="/do/$type" params={{ type: 'set_healing' }} className="button">
+            {words.machines.heal}
+          </Link>
+          <Link to="/do/$type" params={{ type: 'create_machine' }} className="button primary">
+            {words.machines.add}
+          </Link>
+        </div>
       </header>
       {data.machines.length === 0 ? (
         <p className="quiet">{words.machines.none}</p>
@@ -64,7 +69,7 @@ function MachineTable({ machines }: { readonly machines: readonly KnownMachineJs
 function MachineRow({ machine }: { readonly machine: KnownMachineJson }) {
   const all = useWords();
   const { machines: words } = all;
-  const { hostaddr, roles, status, state } = machine;
+  const { hostaddr, roles, status, state, absence } = machine;
   const roleWords: Readonly<Record<string, string>> = words.role;
   const setWords: Readonly<Record<string, string>> = words.set;
   return (
@@ -77,6 +82,7 @@ function MachineRow({ machine }: { readonly machine: KnownMachineJson }) {
           <Mark tone={status === 'online' ? 'good' : 'bad'} size={14} />
           {statusText(status, all)}
           {state !== 'running' && `, ${setWords[state] ?? state}`}
+          {absence !== undefined && `, ${words.absence[absence.reason]}`}
         </span>
       </td>
       <td>{roles.map((role) => roleWords[role] ?? role).join(', ')}</td>
@@ -94,6 +100,16 @@ function MachineRow({ machine }: { readonly machine: KnownMachineJson }) {
         </Link>
         <Link to="/do/$type" params={{ type: 'set_machine' }} search={{ hostaddr }}>
           {words.allow}
+        </Link>
+        <Link
+          to="/do/$type"
+          params={{ type: absence?.reason === 'drained' ? 'return_machine' : 'drain_machine' }}
+          search={{ hostaddr }}
+        >
+          {absence?.reason === 'drained' ? words.return : words.drain}
+        </Link>
+        <Link to="/do/$type" params={{ type: 'replace_machine' }} search={{ hostaddr }}>
+          {words.replace}
         </Link>
         <Link to="/do/$type" params={{ type: 'delete_machine' }} search={{ hostaddr }}>
           {words.remove}

@@ -25,7 +25,15 @@ export const enFaults = {
     types: {
       machine_offline: [
         'A machine does not answer',
-        'Check the machine and its network, and start its agent. If it is lost for ever, add new nodes and remove the old ones.',
+        'Check the machine and its network, and start its agent. If it is lost for ever, replace it.',
+      ],
+      machine_drained: [
+        'A machine is still drained',
+        'Return it to service. If its maintenance takes longer, drain it again with a new duration.',
+      ],
+      failover_impossible: [
+        'Shards cannot fail over',
+        'Start the machine that they lack, or replace it. Until then the loss of another node stops them.',
       ],
       storage_node_exception: [
         'A storage node does not work',

@@ -104,6 +104,22 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
     '更新在一个无法工作的节点处停止。若尚未进行第一次主从切换，更新会被撤销。',
     'kluster status 显示各节点。所有节点正常后，请重新启动 update_cluster：它会继续更新版本不同的节点。',
   ],
+  drain_refused: [
+    '缺少该机器会使某些服务停止，因此它还不能关机。',
+    '消除消息中列出的原因。使用 force 时，即使分片、集群或管理器会停止也会排空。',
+  ],
+  machine_not_returned: [
+    '该机器的部分服务器未能启动。其余服务器正常，机器仍处于排空状态。',
+    '任务的备注列出了原因。消除原因后再次运行 kluster machine return。',
+  ],
+  replacement_refused: [
+    '该机器上的内容无法全部在别处重建。未做任何更改。',
+    '补充消息中指出的资源，例如一台机器（kluster machine invite --manager）。使用 partial 时，任务会重建能重建的部分。',
+  ],
+  machine_not_replaced: [
+    '该机器的部分服务器未在别处重建。已重建的保留在新位置。',
+    '任务的备注列出了原因。消除原因后再次运行 kluster machine replace，它会继续执行。',
+  ],
   restart_refused: [
     '节点未被更改，因为其集群的其他节点不能正常工作。',
     'kluster status 显示各节点。所有节点正常后再次启动该任务。',

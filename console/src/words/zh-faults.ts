@@ -20,9 +20,11 @@ export const zhFaults: typeof enFaults = {
     toDo: '处理方法：',
     send: '设置告警通知',
     types: {
-      machine_offline: [
-        '机器无应答',
-        '检查机器及其网络，并启动它的代理。如果机器已永久丢失，请添加新节点并移除旧节点。',
+      machine_offline: ['机器无应答', '检查机器及其网络，并启动它的代理。如果机器已永久丢失，请替换它。'],
+      machine_drained: ['机器仍处于排空状态', '让它恢复服务。如果维护需要更长时间，请以新的时长再次排空。'],
+      failover_impossible: [
+        '分片无法故障切换',
+        '启动它们缺少的机器，或替换该机器。在此之前，再丢失一个节点就会使它们停止。',
       ],
       storage_node_exception: [
         '存储节点不工作',

@@ -24,8 +24,21 @@ export interface AgentPlace {
   readonly agentPort: number;
 }
 
+export const absenceReasons = ['draining', 'drained', 'replacing'] as const;
+
+/** A host is out of service. It gets no new nodes. */
+export interface Absence {
+  readonly reason: (typeof absenceReasons)[number];
+  /** In ms since 1970. Until then it raises no alarms, and does not count as dead. */
+  readonly quietUntil: number;
+}
+
+export const isExcused = ({ absence }: Pick<Machine, 'absence'>): boolean =>
+  absence !== undefined && absence.quietUntil > Date.now();
+
 /** One row for each address and type. A host can have both types. */
 export interface Machine extends AgentPlace {
+  readonly absence?: Absence;
   readonly id: MachineId;
   readonly machineType: MachineType;
   readonly rackId: string;

@@ -19,6 +19,8 @@ const defaultDays = { jobDays: 90, decisionDays: 1 / 24, eventDays: 30, alarmDay
 type Days = typeof defaultDays;
 
 const defaultDefinitionDays = 90;
+/** How long the manager looks out for a machine that was replaced while it was dead. */
+const removedMachineDays = 90;
 
 const daySeconds = 86_400;
 
@@ -83,7 +85,7 @@ export function startRetention(term: TermContext): void {
 type Forget = (sql: Sql, page: { readonly days: number; readonly limit: number }) => Promise<number>;
 
 export async function forgetHistory(
-  { database, alarms, audit, events, topologySnapshots }: Catalog,
+  { database, alarms, audit, events, pendingRemovals, topologySnapshots }: Catalog,
   { jobDays, eventDays, alarmDays, auditDays }: Omit<Days, 'decisionDays'>,
   signal: AbortSignal,
 ): Promise<void> {
@@ -104,6 +106,7 @@ export async function forgetHistory(
   await inPages(eventDays, rowsAtOnce, (sql, page) => events.forget(sql, page));
   await inPages(alarmDays, rowsAtOnce, (sql, { days, limit }) => alarms.forget(sql, days, limit));
   await inPages(auditDays, rowsAtOnce, (sql, page) => audit.forget(sql, page));
+  await inPages(removedMachineDays, rowsAtOnce, (sql, page) => pendingRemovals.forget(sql, page));
   await inPages(jobDays, jobsAtOnce, forgetEndedJobs);
   await inPages(jobDays, rowsAtOnce, forgetTraces);
   if (failures.length > 0) throw failures[0];

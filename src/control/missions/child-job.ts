@@ -37,33 +37,73 @@ export function childJob({ jobType, paras, result, notes, undo, ...step }: Child
       return result?.(job) ?? null;
     },
     async undo(context) {
-      const { catalog, jobs } = context.services;
-      const found = await catalog.database.read((sql) => findIdempotentJob(sql, keyOf(context, jobType)));
-      if (found !== undefined) await jobs.cancel(found.id).catch(ignoreEnded);
-      const ended =
-        found === undefined ? null : await jobs.waitForChild(found.id, context.jobId, context.signal);
+      const ended = await endJob(context, { jobType });
       await undo?.(context, ended);
     },
   };
 }
 
-/** A step submits at most one job of each type, so the type makes the key unique. */
-const keyOf = ({ jobId, path }: Context, jobType: string): string => `job${String(jobId)}:${path}:${jobType}`;
+/** Tells a job from the others that a step submits. */
+export interface Child {
+  readonly jobType: string;
+  /** Its idempotency key. Needed only if the step submits several jobs of this type. */
+  readonly key?: string;
+}
 
-/** Submits a job once for this step. */
-export function submitJob(context: Context, jobType: string, paras: JsonObject): Promise<JobId> {
+const keyOf = ({ jobId, path }: Context, { jobType, key }: Child): string =>
+  key ?? `job${String(jobId)}:${path}:${jobType}`;
+
+async function submitted(context: Context, child: Child): Promise<JobId | undefined> {
+  const { database } = context.services.catalog;
+  return (await database.read((sql) => findIdempotentJob(sql, keyOf(context, child))))?.id;
+}
+
+function submit(context: Context, child: Child, paras: JsonObject): Promise<JobId> {
+  const { jobType } = child;
   const request = { job_type: jobType, user_name: ownUser, paras };
-  const idempotencyKey = keyOf(context, jobType);
+  const idempotencyKey = keyOf(context, child);
   return context.services.jobs.submit({ jobType, paras, request, userName: ownUser, idempotencyKey });
 }
 
+/** Submits a job once for this step. */
+export const submitJob = (context: Context, jobType: string, paras: JsonObject): Promise<JobId> =>
+  submit(context, { jobType }, paras);
+
 /** @throws KlusterError with the error of the other job */
 export async function runJob(context: Context, jobType: string, paras: JsonObject): Promise<JobView> {
-  const id = await submitJob(context, jobType, paras);
+  return succeeded(context, await submitJob(context, jobType, paras));
+}
+
+/**
+ * For a job whose parameters depend on the state that it changes. A repeated step does not decide again.
+ * @param decide null: no job is needed
+ * @throws KlusterError with the error of the other job
+ */
+export async function runJobIfNeeded(
+  context: Context,
+  child: Child,
+  decide: () => Promise<JsonObject | null>,
+): Promise<JobView | null> {
+  const earlier = await submitted(context, child);
+  if (earlier !== undefined) return succeeded(context, earlier);
+  const paras = await decide();
+  return paras === null ? null : succeeded(context, await submit(context, child, paras));
+}
+
+async function succeeded(context: Context, id: JobId): Promise<JobView> {
   const job = await context.services.jobs.waitForChild(id, context.jobId, context.signal);
   if (job.status === 'done') return job;
-  const message = `job ${String(id)} (${jobType}): ${job.error?.message ?? 'it failed'}`;
+  const message = `job ${String(id)} (${job.jobType}): ${job.error?.message ?? 'it failed'}`;
   throw fromReport({ kind: '', ...job.error, message });
+}
+
+/** Cancels the job if that is still possible, and waits for its end. Null if it was never submitted. */
+export async function endJob(context: Context, child: Child): Promise<JobView | null> {
+  const { jobs } = context.services;
+  const id = await submitted(context, child);
+  if (id === undefined) return null;
+  await jobs.cancel(id).catch(ignoreEnded);
+  return jobs.waitForChild(id, context.jobId, context.signal);
 }
 
 function ignoreEnded(error: unknown): void {

@@ -66,6 +66,11 @@ export async function readTopology(
   };
 }
 
+export const absenceOf = ({ absence }: Pick<Machine, 'absence'> = {}): Pick<KnownMachineJson, 'absence'> =>
+  absence === undefined
+    ? {}
+    : { absence: { reason: absence.reason, quiet_until: new Date(absence.quietUntil).toISOString() } };
+
 function machineMap(
   { liveness }: Needed,
   machines: readonly Machine[],
@@ -80,6 +85,7 @@ function machineMap(
       roles: rows.map(({ machineType }) => machineType),
       status: liveness.isOnline(hostaddr) ? 'online' : 'offline',
       state: first.state,
+      ...absenceOf(first),
       total_memory_mb: first.totalMemoryMb,
       total_cpu_cores: first.totalCpuCores,
       port_range: [first.portRange.first, first.portRange.last],

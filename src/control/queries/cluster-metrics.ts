@@ -1,7 +1,13 @@
 import { Gauge, type Metric } from 'prom-client';
 import { GatheredRead } from '../catalog/database/gathered-read.ts';
 import { suspendedUntil, type NoSwitch } from '../catalog/noswitch.ts';
-import { colonAddress, type ComputeNode, type Machine, type StorageNode } from '../../base/core/model.ts';
+import {
+  colonAddress,
+  isExcused,
+  type ComputeNode,
+  type Machine,
+  type StorageNode,
+} from '../../base/core/model.ts';
 import type { ArchiveStates } from './archive-states.ts';
 import { nodeStatus } from './cluster-map.ts';
 import { clusterTrees, type ClusterTree } from './cluster-tree.ts';
@@ -40,6 +46,15 @@ const metrics: readonly GaugeOf<Facts>[] = [
         labels: { machine: hostaddr },
         value: Number(liveness.isOnline(hostaddr)),
       })),
+  },
+  {
+    name: 'kluster_machine_drained',
+    help: '1 while a drain holds back the alarms of the machine. Absent otherwise',
+    labelNames: ['machine'],
+    samples: ({ machines }) =>
+      [...new Set(machines.filter((machine) => isExcused(machine)).map(({ hostaddr }) => hostaddr))].map(
+        (machine) => ({ labels: { machine }, value: 1 }),
+      ),
   },
   {
     name: 'kluster_shard_problem',

@@ -19,6 +19,8 @@ export function shownStatus(
   status: NodeStatus,
   { instance, answers }: Witnesses,
 ): Pick<KnownNodeJson, 'status' | 'answers'> {
+  // Nobody misses a stopped server whose machine is down.
+  if (status === 'manual_stop') return { status };
   if (instance === undefined) return { status: 'unreachable', ...(answers === true && { answers }) };
   if (status !== 'active') return { status };
   if (instance === null || instance.pid === null) return { status: 'inactive' };

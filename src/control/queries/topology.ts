@@ -29,7 +29,7 @@ import type { ArchiveState, ArchiveStates } from './archive-states.ts';
 import type { Liveness, Services } from '../jobs/services.ts';
 import type { PairStatus } from '../../base/core/pairs/pair-status.ts';
 import { agentReports, type HostInstances } from './agent-reports.ts';
-import { knownCluster } from './cluster-map.ts';
+import { absenceOf, knownCluster } from './cluster-map.ts';
 import { readPairs } from './pairs.ts';
 import { clusterTables, tableDefinition } from './tables/cluster-tables.ts';
 import { clusterTrees, type ClusterTree } from './cluster-tree.ts';
@@ -46,6 +46,7 @@ function machineList(machines: readonly Machine[], reports: Reports): readonly M
     hostaddr,
     roles: rows.map(({ machineType }) => machineType),
     status: reports.get(hostaddr) === undefined ? 'offline' : 'online',
+    ...absenceOf(rows[0]),
   }));
 }
 

@@ -24,10 +24,13 @@ export const missionCases: readonly MissionCase[] = [
 ];
 
 /**
- * They need what a sweep has not: a second installation, a running statement (`long/rewrites`), or a source database
- * (`long/import`).
+ * They need what a sweep has not: a second installation, a running statement (`long/rewrites`), a source database
+ * (`long/import`), or machines that may go (`long/machines/killed-maintenance`).
  */
 export const testedElsewhere = [
+  'drain_machine',
+  'return_machine',
+  'replace_machine',
   'import_backups',
   'create_rcr',
   'modify_rcr',

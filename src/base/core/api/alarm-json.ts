@@ -3,6 +3,8 @@ import type { AlarmLevel } from '../alarm-address.ts';
 /** The types of alarms, beside those that are named after the type of a failed job. */
 export type AlarmType =
   | 'machine_offline'
+  | 'machine_drained'
+  | 'failover_impossible'
   | 'storage_node_exception'
   | 'comp_node_exception'
   | 'proxy_exception'

@@ -5,7 +5,7 @@ import type { PlanJson } from './plan-json.ts';
 
 import type { SqlFaultJson } from '../errors/kluster-error.ts';
 import type { Role } from './roles.ts';
-import type { Health, TroubleJson } from './topology-json.ts';
+import type { AbsenceJson, Health, TroubleJson } from './topology-json.ts';
 
 export type { PairStatus };
 export type * from './activity-json.ts';
@@ -268,6 +268,8 @@ export interface MachineJson {
   readonly roles: readonly string[];
   /** online: the agent has answered in time; offline: it has not. */
   readonly status: 'online' | 'offline';
+  /** Only while it is out of service. */
+  readonly absence?: AbsenceJson;
 }
 
 export interface StorageNodeJson {

@@ -1,5 +1,5 @@
 import type { PairStatus } from '../pairs/pair-status.ts';
-import type { ProxyProtocol } from '../model.ts';
+import type { Absence, ProxyProtocol } from '../model.ts';
 
 /** The JSON of GET /api/v1/topology: the current knowledge of the manager. No other server is asked. */
 export interface TopologyJson {
@@ -9,6 +9,13 @@ export interface TopologyJson {
   readonly clusters: readonly ClusterMapJson[];
 }
 
+export interface AbsenceJson {
+  /** `drained`: the machine may go down. */
+  readonly reason: Absence['reason'];
+  /** Until then it raises no alarms. */
+  readonly quiet_until: string;
+}
+
 export interface KnownMachineJson {
   readonly hostaddr: string;
   /** storage, computer */
@@ -16,6 +23,8 @@ export interface KnownMachineJson {
   readonly status: 'online' | 'offline';
   /** Set by the operator: running, idle, dead. */
   readonly state: string;
+  /** Only while it is out of service. */
+  readonly absence?: AbsenceJson;
   readonly total_memory_mb: number;
   readonly total_cpu_cores: number;
   /** Of its first role. */

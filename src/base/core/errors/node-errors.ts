@@ -19,6 +19,31 @@ export const nodeErrors = {
     meaning: 'The node was not changed, because other nodes of its cluster do not work.',
     hint: '`kluster status` shows the nodes. Start the job again when all of them work.',
   },
+  drain_refused: {
+    code: 70001,
+    status: 409,
+    meaning: 'Something would stop working without the machine, so it must not go down yet.',
+    hint: 'Remove the causes that the message names. With `force` the machine is drained although shards, clusters or the managers stop.',
+  },
+  machine_not_returned: {
+    code: 70001,
+    status: 500,
+    meaning: 'Servers of the machine could not be started. The others work, and the machine stays drained.',
+    hint: 'The notes of the job have the causes. Remove them, and run `kluster machine return` again.',
+  },
+  replacement_refused: {
+    code: 70001,
+    status: 409,
+    meaning: 'Not everything on the machine can be rebuilt elsewhere. Nothing was changed.',
+    hint: 'Add what the message names, such as a machine (`kluster machine invite --manager`). With `partial` the job rebuilds what it can.',
+  },
+  machine_not_replaced: {
+    code: 70001,
+    status: 500,
+    meaning:
+      'Some servers of the machine were not rebuilt elsewhere. Those that were stay where they are now.',
+    hint: 'The notes of the job have the causes. Remove them, and run `kluster machine replace` again: it continues.',
+  },
   switchover_refused: {
     code: 70188,
     status: 409,

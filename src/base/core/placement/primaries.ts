@@ -2,18 +2,20 @@
  * Chooses the primary of each group so that the machines get numbers of primaries that are as equal as
  * possible. Algorithm (optimal semi-matching): start with any choice; while there is a chain of groups from a
  * machine to one with at least two primaries fewer, move the primaries along it.
+ * @param present the choice to start with; it changes only where that makes the numbers more equal
  */
 export function choosePrimaries<Member>(
   groups: readonly (readonly Member[])[],
   primariesBefore: (member: Member) => number,
+  present: readonly (Member | undefined)[] = [],
 ): readonly (Member | undefined)[] {
   const count = new Map<Member, number>();
   for (const member of groups.flat()) count.set(member, primariesBefore(member));
   const load = (member: Member): number => count.get(member) ?? 0;
   const add = (member: Member, change: number): void => void count.set(member, load(member) + change);
 
-  const chosen = groups.map((group) => {
-    const primary = leastLoaded(group, load);
+  const chosen = groups.map((group, index) => {
+    const primary = present[index] ?? leastLoaded(group, load);
     if (primary !== undefined) add(primary, 1);
     return primary;
   });

@@ -1,6 +1,12 @@
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { machineId, type MachineId } from '../../../base/core/ids.ts';
-import type { Machine, MachineState, MachineType, PortRange } from '../../../base/core/model.ts';
+import {
+  absenceReasons,
+  type Machine,
+  type MachineState,
+  type MachineType,
+  type PortRange,
+} from '../../../base/core/model.ts';
 import { listOf, oneOf } from '../database/columns.ts';
 import { isDuplicate } from '../database/metadata-error.ts';
 import {
@@ -63,11 +69,14 @@ export interface MachineSpace {
 const perAddress = [
   ['kluster_certificates', 'hostaddr'],
   ['kluster_known_keys', 'owner'],
+  ['kluster_machine_absences', 'hostaddr'],
 ] as const;
 
 const selectMachines = `
-  SELECT machine.*, COALESCE(agent.agent_port, machine.nodemgr_port) AS agent_port
+  SELECT machine.*, COALESCE(agent.agent_port, machine.nodemgr_port) AS agent_port,
+         absence.reason AS absence_reason, absence.quiet_until
     FROM server_nodes AS machine LEFT JOIN kluster_agents AS agent ON agent.hostaddr = machine.hostaddr
+    LEFT JOIN kluster_machine_absences AS absence ON absence.hostaddr = machine.hostaddr
    WHERE machine.machine_type IS NOT NULL`;
 
 export function parsePortRange(text: string): PortRange {
@@ -93,6 +102,12 @@ function parseMachine(row: SqlRow): Machine {
     compDatadir: listOf(row, 'comp_datadir'),
     totalMemoryMb: numberOf(row, 'total_mem'),
     totalCpuCores: numberOf(row, 'total_cpu_cores'),
+    ...(row['absence_reason'] !== null && {
+      absence: {
+        reason: oneOf(row, 'absence_reason', absenceReasons),
+        quietUntil: numberOf(row, 'quiet_until'),
+      },
+    }),
   };
 }
 

@@ -44,6 +44,20 @@ export class PendingRemovals {
     );
   }
 
+  /** Gives up the instances of machines that are no longer registered. @returns their number */
+  async forget(
+    sql: Sql,
+    { days, limit }: { readonly days: number; readonly limit: number },
+  ): Promise<number> {
+    const { affectedRows } = await sql.execute(
+      `DELETE FROM kluster_pending_removals WHERE since < NOW(6) - INTERVAL ? DAY
+          AND hostaddr NOT IN (SELECT hostaddr FROM server_nodes WHERE machine_type IS NOT NULL)
+        LIMIT ${String(limit)}`,
+      [days],
+    );
+    return affectedRows;
+  }
+
   async remove(sql: Sql, removal: Pick<PendingRemoval, 'hostaddr' | 'instanceId'>): Promise<void> {
     await sql.execute('DELETE FROM kluster_pending_removals WHERE hostaddr = ? AND instance_id = ?', [
       removal.hostaddr,

@@ -11,7 +11,10 @@ interface ListOptions extends GlobalOptions {
 export const machineColumns: readonly Column<MachineJson>[] = [
   { title: 'machine', value: (machine) => machine.hostaddr },
   { title: 'roles', value: (machine) => machine.roles.join(',') },
-  { title: 'status', value: (machine) => machine.status },
+  {
+    title: 'status',
+    value: ({ status, absence }) => (absence === undefined ? status : `${status}, ${absence.reason}`),
+  },
 ];
 
 const clusterColumns: readonly Column<ClusterJson>[] = [

@@ -1,5 +1,6 @@
 import type { Logger } from 'pino';
 import type { Catalog } from '../../catalog/catalog.ts';
+import type { PendingRemoval } from '../../catalog/nodes/pending-removals.ts';
 import type { AgentClients } from '../../../base/client/agent-clients.ts';
 import type { AgentEvent, InstanceView } from '../../../base/core/agent-protocol.ts';
 import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
@@ -74,8 +75,7 @@ export class AgentWatch {
       wokenBy: this.#options.catalog.database.changes,
       hasMore: () => this.#hasRemovals,
       work: async (signal) => {
-        await this.#refresh(signal);
-        await this.#removePending(signal);
+        this.#removePending(await this.#refresh(signal));
       },
       failed: (err) => {
         this.#options.logger.warn({ err }, 'the machines could not be read; trying again');
@@ -130,14 +130,18 @@ export class AgentWatch {
     return [...this.#agents.values()].flatMap((agent) => (agent.online ? [...agent.instances.values()] : []));
   }
 
-  async #refresh(signal: AbortSignal): Promise<void> {
+  /** A machine that was removed is watched as long as it may come back with old instances. */
+  async #refresh(signal: AbortSignal): Promise<readonly PendingRemoval[]> {
     const { catalog } = this.#options;
     const outside = placesOf(await catalog.shardRecords.nodesOutside(signal));
     // First the agents of the metadata cluster: their reports speed up its recovery, and the other agents are
     // listed in the metadata.
     this.#watchMissing(outside);
     const machines = await catalog.database.peek((sql) => catalog.machines.list(sql), signal);
-    const wanted = new Map([...outside, ...placesOf(machines)]);
+    const pending = await catalog.database.peek((sql) => catalog.pendingRemovals.list(sql), signal);
+    const registered = new Set(machines.map(({ hostaddr }) => hostaddr));
+    const removed = pending.filter(({ hostaddr }) => !registered.has(hostaddr));
+    const wanted = new Map([...outside, ...placesOf([...machines, ...removed])]);
     for (const [key, agent] of this.#agents) {
       if (wanted.has(key)) continue;
       agent.abort.abort(new Error('the machine was deleted'));
@@ -145,6 +149,7 @@ export class AgentWatch {
       if (this.#byHost.get(agent.at.hostaddr) === agent) this.#byHost.delete(agent.at.hostaddr);
     }
     this.#watchMissing(wanted);
+    return pending;
   }
 
   #watchMissing(wanted: ReadonlyMap<string, AgentPlace>): void {
@@ -159,9 +164,7 @@ export class AgentWatch {
   /**
    * Repeated, because a removal may have failed, or may have been recorded when the machine was back already.
    */
-  async #removePending(signal: AbortSignal): Promise<void> {
-    const { catalog } = this.#options;
-    const pending = await catalog.database.peek((sql) => catalog.pendingRemovals.list(sql), signal);
+  #removePending(pending: readonly PendingRemoval[]): void {
     const hosts = new Set(pending.map(({ hostaddr }) => hostaddr));
     this.#hasRemovals = [...hosts].some((hostaddr) => this.isOnline(hostaddr));
     for (const agent of this.#agents.values()) {
@@ -292,6 +295,10 @@ async function removePending(
     const pending = await catalog.database.peek(
       (sql) => catalog.pendingRemovals.list(sql, agent.hostaddr),
       signal,
+    );
+    // Removals take time, and none of these servers may serve anybody meanwhile. The removal reports what fails here.
+    await Promise.allSettled(
+      pending.map(({ instanceId }) => agents.of(agent).stop(instanceId, 'immediate', { signal })),
     );
     for (const { instanceId } of pending) {
       await agents.of(agent).remove(instanceId, { signal });

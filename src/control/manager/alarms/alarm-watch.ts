@@ -14,6 +14,7 @@ import {
   problemsOf,
   problemsOfDefinitions,
   problemsOfManagement,
+  withoutExcused,
   type AlarmCheck,
 } from './problems.ts';
 import { blockedShards } from '../../catalog/logs/blocked-shards.ts';
@@ -48,26 +49,28 @@ export function startAlarms(
   const { catalog } = services;
   const lasting = new LastingProblems();
   let stored: string | undefined;
-  const askFeatures = async (sql: Sql): Promise<readonly Awaited<ReturnType<AlarmCheck>>[]> => {
+  const askFeatures = async (
+    sql: Sql,
+    topology: Topology,
+  ): Promise<readonly Awaited<ReturnType<AlarmCheck>>[]> => {
     const found = [];
-    for (const find of checks) found.push(await find(catalog, sql));
+    for (const find of checks) found.push(await find(catalog, sql, topology));
     return found;
   };
   const check = async (bounded: AbortSignal): Promise<void> => {
+    const [topology, managers] = await Promise.all([readTopology(bounded), readManagers(bounded)]);
     const { failed, ofFeatures, blocked, definitions } = await catalog.database.peek(
       async (sql) => ({
         failed: await failedJobs(sql),
-        ofFeatures: await askFeatures(sql),
+        ofFeatures: await askFeatures(sql, topology),
         blocked: await blockedShards(sql),
         definitions: await definitionStates(sql),
       }),
       bounded,
     );
-    const [topology, managers] = await Promise.all([readTopology(bounded), readManagers(bounded)]);
     const problems = [
       ...lasting.after([
-        ...problemsOf(topology),
-        ...problemsOfManagement(managers),
+        ...withoutExcused([...problemsOf(topology), ...problemsOfManagement(managers)], topology),
         ...ofFeatures.flatMap(({ suspected = [] }) => suspected),
         ...blocked.map((shard) => problemOfBlockedShard(shard)),
       ]),

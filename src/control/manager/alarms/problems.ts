@@ -6,7 +6,11 @@ import { faultText, isDown, judgeCluster } from '../../../base/core/health.ts';
 import type { AlarmType } from '../../../base/core/api/alarm-json.ts';
 import type { Topology } from '../../../base/core/api/replay-topology.ts';
 import type { ManagersJson } from '../../../base/core/api/rest-types.ts';
-import type { KnownClusterJson, KnownNodeJson } from '../../../base/core/api/topology-json.ts';
+import type {
+  KnownClusterJson,
+  KnownMachineJson,
+  KnownNodeJson,
+} from '../../../base/core/api/topology-json.ts';
 import { colonAddress, type HostPort } from '../../../base/core/model.ts';
 import type { FailedJob } from '../../queries/failed-jobs.ts';
 import { blockedShardRemedy, type BlockedShard } from '../../catalog/logs/blocked-shards.ts';
@@ -120,6 +124,15 @@ export function problemsOf({ machines, clusters }: Topology): readonly Problem[]
   ];
 }
 
+export const isQuiet = ({ absence }: KnownMachineJson): boolean =>
+  absence !== undefined && Date.parse(absence.quiet_until) > Date.now();
+
+/** A drained machine and its servers may be down. */
+export function withoutExcused(problems: readonly Problem[], { machines }: Topology): readonly Problem[] {
+  const quiet = machines.filter((machine) => isQuiet(machine));
+  return problems.filter(({ info }) => !quiet.some(({ hostaddr }) => hostaddr === info['ip']));
+}
+
 export function problemOfBlockedShard({ clusterId, shardId, reason }: BlockedShard): Problem {
   const problem: Lasting = {
     ...nowhere,
@@ -178,6 +191,7 @@ export function problemOfJob({ id, jobType, clusterId, paras, error }: FailedJob
 export type AlarmCheck = (
   catalog: Catalog,
   sql: Sql,
+  topology: Topology,
 ) => Promise<{
   /** They raise an alarm at once. */
   readonly certain?: readonly Problem[];

@@ -39,7 +39,7 @@ export const addNodes = defineMission<Services>()({
     paras.cluster_id === metadataClusterId
       ? prepareMetadataNodes(context, paras)
       : prepareAddNodes(context, paras),
-  plan: (_, prepared) => addNodesPlan(prepared),
+  plan: (paras, prepared) => addNodesPlan(prepared, paras.pv_limit),
   attachment: addNodesAttachment,
 });
 

@@ -1,5 +1,5 @@
 import Type from 'typebox';
-import { addressList, count, identifierOrMetadata } from '../../../base/core/parameters/fields.ts';
+import { addressList, count, identifierOrMetadata, integer } from '../../../base/core/parameters/fields.ts';
 
 /** `paras` of add_nodes. */
 export const addNodesParas = Type.Object({
@@ -22,6 +22,16 @@ export const addNodesParas = Type.Object({
     addressList({
       description: 'Machines for the nodes. Default: all running storage machines.',
       codes: { invalid: 70_183 },
+    }),
+  ),
+  pv_limit: Type.Optional(
+    integer({
+      description: 'Maximum speed of each copy, MiB per second. Default: 0, no limit.',
+      unit: 'MiB/s',
+      minimum: 0,
+      maximum: 1_048_576,
+      codes: { invalid: 70_005 },
+      example: '100',
     }),
   ),
 });

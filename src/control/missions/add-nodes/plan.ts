@@ -36,8 +36,12 @@ const replicaDelay = 15;
  *
  * An error before the last step removes all new nodes.
  */
-export function addNodesPlan(prepared: AddNodesPrepared): Group<Services> {
-  const growing = prepared.shards.map((shard) => ({ shard, order: shardOrder(prepared, shard) }));
+export function addNodesPlan(prepared: AddNodesPrepared, limitMbPerSecond = 0): Group<Services> {
+  const growing = prepared.shards.map((shard) => ({
+    shard,
+    order: shardOrder(prepared, shard),
+    limitMbPerSecond,
+  }));
   return serial('add_nodes', `add nodes to ${prepared.clusterName}`, [
     ...(isMetadata(prepared) ? [takeOverMetadata()] : []),
     parallel(
@@ -120,7 +124,7 @@ function joining(one: Growing, index: number): JoiningNode {
     },
     async chooseFilling({ signal }, now) {
       const wish = { except: [], allowPrimary: true, maximumDelay: replicaDelay };
-      return { source: await chooseDonor(now, wish, signal) };
+      return { source: await chooseDonor(now, wish, signal), limitMbPerSecond: one.limitMbPerSecond };
     },
   };
 }

@@ -43,4 +43,6 @@ export const stepPaths = { install: 'add_nodes/install', record: 'add_nodes/reco
 export interface Growing {
   readonly shard: GrowingShard;
   readonly order: ShardOrder;
+  /** 0: no limit. */
+  readonly limitMbPerSecond: number;
 }

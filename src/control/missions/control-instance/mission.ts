@@ -12,6 +12,7 @@ import {
   type ControlledNode,
 } from './parameters.ts';
 import { controlInstancePlan } from './plan.ts';
+import { requireQuorumWithout } from '../restarts/quorum.ts';
 import { nodesLock } from '../../jobs/job-shard.ts';
 
 /** Starts, stops or restarts one storage node, compute node or proxy. */
@@ -32,8 +33,11 @@ export const controlInstance = defineMission<Services>()({
     return { admitted: true, locks: [`cluster:${String(node.clusterId)}`, nodes] };
   },
 
-  async prepare({ services, signal }, paras) {
+  async prepare(context, paras) {
+    const { services, signal } = context;
     const { kind, node } = await chosenNode(services, paras, signal);
+    if (kind === 'storage' && paras.control !== 'start' && paras.keep_quorum === true)
+      await requireQuorumWithout(context, node);
     const { hostaddr, port, agentPort } = node;
     const handOver =
       kind === 'storage' && paras.control !== 'start' ? await successorOf(services, node, signal) : null;

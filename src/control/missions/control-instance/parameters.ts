@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import type { HostPort, ProxyNode } from '../../../base/core/model.ts';
-import { choice, hostAddress, port } from '../../../base/core/parameters/fields.ts';
+import { choice, flag, hostAddress, port } from '../../../base/core/parameters/fields.ts';
 import type { Services } from '../../jobs/services.ts';
 import { manualSwitchPrepared } from '../manual-switch/parameters.ts';
 import { nodeAt, type ClusterNode } from '../../queries/node-at.ts';
@@ -20,6 +20,14 @@ export const controlInstanceParas = Type.Object({
     codes,
     example: 'restart',
   }),
+  keep_quorum: Type.Optional(
+    flag({
+      description:
+        '1: do not stop or restart a storage node without which its shard cannot commit. Default: 0.',
+      codes,
+      example: '1',
+    }),
+  ),
   machine_type: Type.Optional(
     choice(['storage', 'computer'], {
       description: 'Type of the node, as a check. Default: any type.',

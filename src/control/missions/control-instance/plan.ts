@@ -8,7 +8,7 @@ import { handOverSteps } from '../manual-switch/plan.ts';
 import { restartRetry } from '../nodes/instances.ts';
 import { awaitAdmission, drainAndRestart, drainAndStop } from '../restarts/drain-compute-node.ts';
 import { resumePoolers } from '../restarts/poolers.ts';
-import { awaitReplication } from './await-replication.ts';
+import { awaitReplication } from '../nodes/await-replication.ts';
 import {
   controlledAt,
   type ControlInstanceParas,

@@ -94,7 +94,7 @@ async function knownMachines(
     signal,
   );
   const wanted = machines.filter(({ hostaddr }) => addresses?.includes(hostaddr) ?? true);
-  const staying = wanted.filter(({ hostaddr }) => !leaving.has(hostaddr));
+  const staying = wanted.filter(({ hostaddr, absence }) => !leaving.has(hostaddr) && absence === undefined);
   return {
     known: staying.map((machine) => {
       const own = reservations.filter((reservation) => reservation.hostaddr === machine.hostaddr);
@@ -104,7 +104,8 @@ async function knownMachines(
       };
       return { machine, withReport: (report) => candidate(machine, report, own, taken) };
     }),
-    leftOut: wanted.flatMap(({ hostaddr }) => {
+    leftOut: wanted.flatMap(({ hostaddr, absence }) => {
+      if (absence !== undefined) return [`${hostaddr} is out of service (${absence.reason})`];
       const job = leaving.get(hostaddr);
       return job === undefined ? [] : [`${hostaddr} is being removed by job ${String(job)} (delete_machine)`];
     }),

@@ -74,7 +74,8 @@ export async function placeMoreNodes(
   return placed;
 }
 
-function taken(machine: Candidate, hostaddr: string, { memoryMb, diskMb }: NodeDemand): Candidate {
+/** The machine with one more node, if it is at this address. */
+export function taken(machine: Candidate, hostaddr: string, { memoryMb, diskMb }: NodeDemand): Candidate {
   if (machine.hostaddr !== hostaddr) return machine;
   const { reservedMemoryMb, nodes, freePortSlots, availableDiskMb } = machine;
   return {

@@ -1,5 +1,5 @@
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
-import { colonAddress, sameAddress } from '../../../base/core/model.ts';
+import { colonAddress, sameAddress, type HostPort } from '../../../base/core/model.ts';
 import { sleep } from '../../../base/core/timing.ts';
 import type { Step } from '../../jobs/plan.ts';
 import type { ManagerGroup, ManagerPeer, Services } from '../../jobs/services.ts';
@@ -59,22 +59,27 @@ export function addSteps(peer: ManagerPeer): readonly Step<Services>[] {
   ];
 }
 
+/** The next leader completes this step, if this manager is one of those that leave. */
+export function leaveStep(where: string, isLeaving: (manager: HostPort) => boolean): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'hand_over',
+    title: `move the leader away from ${where}`,
+    deadlineMs: handOverMs,
+    async run({ services: { managers }, signal }) {
+      if (!isLeaving(managers.self)) return null;
+      for (const other of await managers.members()) {
+        if (isLeaving(other) || !(await managers.isReady(other))) continue;
+        return handOver(managers, other, signal);
+      }
+      throw new KlusterError('leader_not_moved', 'no other manager can lead now');
+    },
+  };
+}
+
 export function removeSteps(peer: ManagerPeer): readonly Step<Services>[] {
   return [
-    {
-      kind: 'step',
-      key: 'hand_over',
-      title: `move the leader away from ${colonAddress(peer)}`,
-      deadlineMs: handOverMs,
-      async run({ services: { managers }, signal }) {
-        if (!sameAddress(managers.self, peer)) return null;
-        for (const other of await managers.members()) {
-          if (sameAddress(other, peer) || !(await managers.isReady(other))) continue;
-          return handOver(managers, other, signal);
-        }
-        throw new KlusterError('leader_not_moved', 'no other manager can lead now');
-      },
-    },
+    leaveStep(colonAddress(peer), (manager) => sameAddress(manager, peer)),
     {
       kind: 'step',
       key: 'remove',

@@ -12,7 +12,7 @@ import { executedGtids, waitForGtids } from '../../../base/engines/mysql/replica
 import { freeingApplier } from '../../ha/act/free-applier.ts';
 import { observeNode, type NodeCheck } from '../../ha/observe/observe-node.ts';
 import type { Context } from '../clusters/orders.ts';
-import { untilServing } from '../control-instance/await-replication.ts';
+import { untilServing } from '../nodes/await-replication.ts';
 import { handOverSteps } from '../manual-switch/plan.ts';
 import { chooseTarget } from '../manual-switch/request.ts';
 import { readShard, type ShardNow } from '../nodes/shard-now.ts';
@@ -171,7 +171,7 @@ async function setStatus(
 }
 
 /** Waits until the node has executed what was committed while it was away, and the shard is as safe as before. */
-async function untilCaughtUp(context: Context, shard: ShardId, node: RestartedNode): Promise<void> {
+export async function untilCaughtUp(context: Context, shard: ShardId, node: RestartedNode): Promise<void> {
   const { services, signal, jobId } = context;
   const { access, primary } = await readShard(services, shard, signal);
   if (primary.id === node.nodeId) return;

@@ -88,7 +88,9 @@ function publicPorts({ publicPorts: rows, reservations: all }: CatalogFacts): re
   });
 }
 
-function pendingRemovals({ pendingRemovals: pending }: CatalogFacts): readonly Finding[] {
+/** Nobody expects a machine back that is no longer registered. */
+function pendingRemovals({ pendingRemovals: all, machines }: CatalogFacts): readonly Finding[] {
+  const pending = all.filter(({ hostaddr }) => machines.some((machine) => machine.hostaddr === hostaddr));
   return pending.map(({ instanceId, hostaddr, since, reason }) =>
     finding('removal_pending', `${instanceId} on ${hostaddr}`, `since ${since.toISOString()}: ${reason}`),
   );

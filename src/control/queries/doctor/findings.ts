@@ -27,7 +27,7 @@ const remedies = {
     'No node uses these ports. They become free when the job that reserved them ends: check this job.',
   ports_not_public: 'Consoles show wrong ports. The next change of a node on the machine corrects this.',
   removal_pending:
-    'Start the machine and its agent. The old instance is then removed. If the machine is lost for ever, run delete_machine with lost 1.',
+    'Start the machine and its agent. The old instance is then removed. If the machine is lost for ever, run kluster machine replace.',
   node_unfinished:
     'The job that created the node has failed. The manager rebuilds a storage node of an rbr or mgr shard. Delete other nodes.',
   node_not_serving: 'Start the node with control_instance, or rebuild it.',

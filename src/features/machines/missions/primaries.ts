@@ -1,0 +1,98 @@
+import Type from 'typebox';
+import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
+import { shardId } from '../../../base/core/ids.ts';
+import type { JsonObject } from '../../../base/core/json.ts';
+import { underscoreAddress, type StorageNode } from '../../../base/core/model.ts';
+import type { Step } from '../../../control/jobs/plan.ts';
+import type { Liveness, Services } from '../../../control/jobs/services.ts';
+import { runJobIfNeeded, type Child } from '../../../control/missions/child-job.ts';
+import type { Context } from '../../../control/missions/clusters/orders.ts';
+import { faultAmong } from '../../../control/missions/restarts/storage-node.ts';
+import { balancedPrimaries } from '../core/primaries.ts';
+import { primaryOf, shardName, type Fleet, type FleetShard } from '../queries/fleet.ts';
+import { parentStep } from './steps.ts';
+
+export const primaryMove = Type.Object({
+  shardId: Type.Integer(),
+  name: Type.String(),
+  /** Addresses of machines. */
+  from: Type.String(),
+  to: Type.String(),
+});
+
+type PrimaryMove = Type.Static<typeof primaryMove>;
+
+/**
+ * The switchovers that give all machines about equally many primaries.
+ * @param mayMove whether the primary of a shard may move
+ * @param leaving a machine that must keep none
+ */
+export function primaryMoves(
+  liveness: Pick<Liveness, 'isSilent'>,
+  { shards, machines }: Fleet,
+  mayMove: (shard: FleetShard) => boolean,
+  leaving?: string,
+): PrimaryMove[] {
+  const absent = new Set(
+    machines.filter(({ absence }) => absence !== undefined).map(({ hostaddr }) => hostaddr),
+  );
+  const isPossible = ({ hostaddr, status }: StorageNode): boolean =>
+    status === 'active' && hostaddr !== leaving && !absent.has(hostaddr) && !liveness.isSilent(hostaddr);
+  const led = shards.flatMap((one) => {
+    const present = primaryOf(one)?.hostaddr;
+    const possible = mayMove(one) ? one.nodes.filter(isPossible).map(({ hostaddr }) => hostaddr) : [];
+    return present === undefined ? [] : [{ one, present, possible }];
+  });
+  const chosen = balancedPrimaries(led);
+  return led.flatMap(({ one, present: from }, index) => {
+    const to = chosen[index] ?? from;
+    return to === from ? [] : [{ shardId: one.shard.id, name: shardName(one), from, to }];
+  });
+}
+
+export const switchChild = ({ jobId }: Context, move: Pick<PrimaryMove, 'shardId'>): Child => ({
+  jobType: 'manual_switch',
+  key: `job${String(jobId)}:switch:${String(move.shardId)}`,
+});
+
+/** What happens if no node on the planned machine can take over: one on any other machine does, or none. */
+type Fallback = 'anywhere' | 'only there';
+
+/** Moves the primary of a shard, if it is still on the machine `from`. */
+export async function movePrimary(
+  context: Context,
+  move: Omit<PrimaryMove, 'name'>,
+  fallback: Fallback,
+): Promise<void> {
+  const { services, signal } = context;
+  await runJobIfNeeded(context, switchChild(context, move), async (): Promise<JsonObject | null> => {
+    const record = await services.catalog.shardRecords.find(shardId(move.shardId), signal);
+    const primary = record && primaryOf(record);
+    if (record === undefined || primary?.hostaddr !== move.from) return null;
+    const paras = {
+      cluster_id: String(record.cluster.id),
+      shard_id: String(move.shardId),
+      master_hostaddr: underscoreAddress(primary),
+    };
+    const planned = record.nodes.filter(({ hostaddr }) => hostaddr === move.to);
+    const others = record.nodes.filter(({ hostaddr }) => hostaddr !== move.to && hostaddr !== move.from);
+    const faults: string[] = [];
+    for (const node of fallback === 'anywhere' ? [...planned, ...others] : planned) {
+      const fault = await faultAmong({ ...record, primary }, [node], signal);
+      if (fault === null) return { ...paras, assign_hostaddr: underscoreAddress(node) };
+      faults.push(fault);
+    }
+    throw new KlusterError(
+      'switchover_refused',
+      `no node of ${shardName(record)} can take over: ${faults.join('; ')}`,
+    );
+  });
+}
+
+export const moveStep = (move: PrimaryMove, fallback: Fallback): Step<Services> =>
+  parentStep({
+    key: `shard_${String(move.shardId)}`,
+    title: `move the primary of ${move.name} to ${move.to}`,
+    children: (context) => [switchChild(context, move)],
+    run: (context) => movePrimary(context, move, fallback),
+  });

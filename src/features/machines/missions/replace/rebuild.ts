@@ -1,0 +1,123 @@
+import { colonAddress } from '../../../../base/core/model.ts';
+import { until } from '../../../../base/core/timing.ts';
+import type { Step } from '../../../../control/jobs/plan.ts';
+import type { Services } from '../../../../control/jobs/services.ts';
+import { runJobIfNeeded, type Child } from '../../../../control/missions/child-job.ts';
+import type { Context } from '../../../../control/missions/clusters/orders.ts';
+import type { JsonObject } from '../../../../base/core/json.ts';
+import { successorKey } from '../../catalog/successors.ts';
+import { readFleet, serversOn } from '../../queries/fleet.ts';
+import { isDead } from '../../queries/signs-of-life.ts';
+import { movePrimary, switchChild } from '../primaries.ts';
+import { findServer, goingOn, parentStep } from '../steps.ts';
+import type { ReplacedManager, ReplacedServer, ReplaceParas } from './parameters.ts';
+
+const knownMs = 30_000;
+
+type Request = readonly [jobType: string, paras: JsonObject];
+
+/** The job that makes the successor, and those that remove the server afterwards. */
+function requestsFor(
+  server: ReplacedServer,
+  { pv_limit: limit = 0 }: ReplaceParas,
+): readonly [Request, ...Request[]] {
+  const cluster = { cluster_id: String(server.clusterId) };
+  const shard = { ...cluster, shard_id: String(server.id) };
+  const target = [server.target];
+  switch (server.kind) {
+    case 'storage':
+      return [
+        ['add_nodes', { ...shard, nodes: '1', storage_iplists: target, pv_limit: String(limit) }],
+        ['delete_node', { ...shard, hostaddr: server.hostaddr, port: String(server.port) }],
+      ];
+    case 'shard':
+      return [
+        ['add_shards', { ...cluster, shards: '1', nodes: '1', storage_iplists: target }],
+        ['rebalance', { ...cluster, empty_shard_id: String(server.id), reverse_window: '0' }],
+        ['delete_shard', shard],
+      ];
+    case 'compute':
+      return [
+        ['add_comps', { ...cluster, comps: '1', computer_iplists: target }],
+        ['delete_comp', { ...cluster, comp_id: String(server.id) }],
+      ];
+  }
+}
+
+/** Whether the job should begin nothing more, because the machine has come back. */
+export async function isCalledOff({ services, signal }: Context, paras: ReplaceParas): Promise<boolean> {
+  const { hostaddr } = paras;
+  if (paras.while_dead !== true) return false;
+  // A new leader knows only after a moment that an agent is silent.
+  const { liveness } = services;
+  await until(signal, knownMs, `news of ${hostaddr}`, () =>
+    Promise.resolve(liveness.isOnline(hostaddr) || liveness.isSilent(hostaddr) || 'there are none'),
+  );
+  const servers = serversOn(await readFleet(services.catalog, signal), hostaddr);
+  return !(await isDead(services, { hostaddr, ...servers }, signal));
+}
+
+/** The server is deleted only after its successor works. */
+export function rebuildStep(server: ReplacedServer, paras: ReplaceParas): Step<Services> {
+  const [[addType, addParas], ...removals] = requestsFor(server, paras);
+  const addChild = ({ jobId }: Context): Child => ({
+    jobType: addType,
+    key: successorKey(server.instanceId, jobId),
+  });
+  const move = { shardId: server.id, from: server.hostaddr, to: server.target };
+  return goingOn(
+    parentStep({
+      key: `server_${String(server.port)}`,
+      title: `rebuild ${colonAddress(server)}, ${server.name}, on ${server.target}`,
+      weight: server.kind === 'compute' ? 2 : 5,
+      children: (context) => [
+        addChild(context),
+        ...(server.kind === 'storage' ? [switchChild(context, move)] : []),
+        ...removals.map(([jobType]) => ({ jobType })),
+      ],
+      async run(context) {
+        const exists = async (): Promise<boolean> => (await findServer(context, server)) !== undefined;
+        if (!server.hasSuccessor) {
+          const added = await runJobIfNeeded(context, addChild(context), async () =>
+            (await exists()) && !(await isCalledOff(context, paras)) ? addParas : null,
+          );
+          if (added === null) return;
+        }
+        context.faultPoint('successor');
+        if (server.kind === 'storage') await movePrimary(context, move, 'anywhere');
+        for (const [jobType, removal] of removals)
+          await runJobIfNeeded(context, { jobType }, async () => ((await exists()) ? removal : null));
+        if (server.kind === 'compute')
+          await context.note(
+            `${server.name} has a successor on ${server.target}: give its address to applications and load balancers (kluster url --all)`,
+          );
+      },
+    }),
+  );
+}
+
+/** It comes first: a dead manager of four makes the next failure an outage, until it is removed. */
+export function managerStep({ peer, successor }: ReplacedManager, paras: ReplaceParas): Step<Services> {
+  const tasks = [
+    ...(successor === null ? [] : [['add_peer', successor] as const]),
+    ['remove_peer', peer] as const,
+  ];
+  const childOf = ({ jobId }: Context, task: string): Child => ({
+    jobType: 'raft_mission',
+    key: `job${String(jobId)}:${task}`,
+  });
+  return goingOn(
+    parentStep({
+      key: 'manager',
+      title:
+        successor === null ? `remove the manager ${peer}` : `replace the manager ${peer} by ${successor}`,
+      children: (context) => tasks.map(([task]) => childOf(context, task)),
+      async run(context) {
+        for (const [task, address] of tasks)
+          await runJobIfNeeded(context, childOf(context, task), async () =>
+            (await isCalledOff(context, paras)) ? null : { task_type: task, peer: address },
+          );
+      },
+    }),
+  );
+}
