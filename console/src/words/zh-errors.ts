@@ -109,7 +109,7 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
     '消除消息中列出的原因。使用 force 时，即使分片、集群或管理器会停止也会排空。',
   ],
   machine_not_returned: [
-    '该机器的部分服务器未能启动。其余服务器正常，机器仍处于排空状态。',
+    '该机器的部分服务器不能正常工作，其余的正常。',
     '任务的备注列出了原因。消除原因后再次运行 kluster machine return。',
   ],
   replacement_refused: [

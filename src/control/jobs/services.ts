@@ -193,6 +193,10 @@ export interface Liveness {
   instance(node: Pick<StorageNode, 'hostaddr' | 'instanceId'>): InstanceView | null;
 }
 
+/** Whether work should go to another machine. A heartbeat that is only late is no reason for that. */
+export const isAway = (liveness: Liveness, { hostaddr }: Pick<HostPort, 'hostaddr'>): boolean =>
+  !liveness.isOnline(hostaddr) && liveness.isSilent(hostaddr);
+
 /** Ensures that either the health loop or a job changes the roles in a shard, never both. */
 export interface ShardGate {
   /** Runs `work` while the health loop leaves the shard alone, then checks the shard at once. */

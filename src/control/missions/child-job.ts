@@ -53,9 +53,20 @@ export interface Child {
 const keyOf = ({ jobId, path }: Context, { jobType, key }: Child): string =>
   key ?? `job${String(jobId)}:${path}:${jobType}`;
 
-async function submitted(context: Context, child: Child): Promise<JobId | undefined> {
-  const { database } = context.services.catalog;
-  return (await database.read((sql) => findIdempotentJob(sql, keyOf(context, child))))?.id;
+/** The job of a child at its n-th try. */
+const atTry = (context: Context, child: Child, tries: number): Child =>
+  tries === 1 ? child : { ...child, key: `${keyOf(context, child)}:${String(tries)}` };
+
+/** The jobs of all tries so far. */
+async function submitted(context: Context, child: Child): Promise<readonly JobId[]> {
+  return context.services.catalog.database.read(async (sql) => {
+    const ids: JobId[] = [];
+    for (;;) {
+      const found = await findIdempotentJob(sql, keyOf(context, atTry(context, child, ids.length + 1)));
+      if (found === undefined) return ids;
+      ids.push(found.id);
+    }
+  });
 }
 
 function submit(context: Context, child: Child, paras: JsonObject): Promise<JobId> {
@@ -75,7 +86,8 @@ export async function runJob(context: Context, jobType: string, paras: JsonObjec
 }
 
 /**
- * For a job whose parameters depend on the state that it changes. A repeated step does not decide again.
+ * For a job whose parameters depend on the state that it changes. A repeated step finds its job. Only if that had failed before,
+ * it decides again.
  * @param decide null: no job is needed
  * @throws KlusterError with the error of the other job
  */
@@ -85,9 +97,14 @@ export async function runJobIfNeeded(
   decide: () => Promise<JsonObject | null>,
 ): Promise<JobView | null> {
   const earlier = await submitted(context, child);
-  if (earlier !== undefined) return succeeded(context, earlier);
+  const last = earlier.at(-1);
+  if (last !== undefined) {
+    const job = await context.services.jobs.waitForChild(last, context.jobId, context.signal);
+    if (job.status === 'done' || earlier.length >= context.attempt) return succeeded(context, last);
+  }
   const paras = await decide();
-  return paras === null ? null : succeeded(context, await submit(context, child, paras));
+  if (paras === null) return null;
+  return succeeded(context, await submit(context, atTry(context, child, earlier.length + 1), paras));
 }
 
 async function succeeded(context: Context, id: JobId): Promise<JobView> {
@@ -100,7 +117,7 @@ async function succeeded(context: Context, id: JobId): Promise<JobView> {
 /** Cancels the job if that is still possible, and waits for its end. Null if it was never submitted. */
 export async function endJob(context: Context, child: Child): Promise<JobView | null> {
   const { jobs } = context.services;
-  const id = await submitted(context, child);
+  const id = (await submitted(context, child)).at(-1);
   if (id === undefined) return null;
   await jobs.cancel(id).catch(ignoreEnded);
   return jobs.waitForChild(id, context.jobId, context.signal);

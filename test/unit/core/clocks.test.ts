@@ -10,6 +10,9 @@ import { packageRoot } from '../../../src/base/system/package-root.ts';
 const byTheTimeOfDay = new Set([
   'agent/trust/authentication.ts',
   'agent/monitoring/machine-metrics.ts',
+  'base/core/model.ts',
+  'control/manager/alarms/problems.ts',
+  'features/machines/missions/drain.ts',
   'features/backups/agent/operations/archive-logs.ts',
   'base/changes/pipeline/follow.ts',
   'agent/operations/operations.ts',

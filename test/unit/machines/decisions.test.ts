@@ -80,6 +80,15 @@ describe('healing', () => {
     expect(dead.next(afterMs, 71_000)).toBe('a');
   });
 
+  it('is not held up by a machine that could not be healed', () => {
+    const dead = new DeadMachines();
+    dead.see(['a'], 6, 0);
+    dead.tried('a', 70_000);
+    dead.see(['a', 'b'], 6, 80_000);
+    dead.tried('a', 139_000);
+    expect(dead.next(afterMs, 140_000)).toBe('b');
+  });
+
   it('tries again at once when a machine has joined', () => {
     const dead = new DeadMachines();
     dead.see(['a'], 3, 0);

@@ -28,8 +28,8 @@ export const nodeErrors = {
   machine_not_returned: {
     code: 70001,
     status: 500,
-    meaning: 'Servers of the machine could not be started. The others work, and the machine stays drained.',
-    hint: 'The notes of the job have the causes. Remove them, and run `kluster machine return` again.',
+    meaning: 'Some servers of the machine do not work. The others do.',
+    hint: 'The message and the notes of the job have the causes. Remove them, and run `kluster machine return` again.',
   },
   replacement_refused: {
     code: 70001,

@@ -17,7 +17,7 @@ import type { AddNodesPrepared, GrowingShard } from './prepared.ts';
 import { parasViolation, parasError } from '../../../base/core/parameters/violation.ts';
 
 /** Limit of group replication (manual, "Group Replication Limitations"). */
-const largestGroup = 9;
+export const largestGroup = 9;
 const largestShard = 256;
 
 export function addNodesRules(services: Services, paras: AddNodesParas): ShapeRules {

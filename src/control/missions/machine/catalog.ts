@@ -14,6 +14,17 @@ export function machinesOf(services: Services, hostaddr: string): Promise<readon
   return database.read((sql) => machines.list(sql, { hostaddr }));
 }
 
+/** They may go down at any time, so nothing must depend on them. */
+export const drainedAmong = (machines: readonly Machine[]): ReadonlySet<string> =>
+  new Set(machines.filter(({ absence }) => absence?.reason === 'drained').map(({ hostaddr }) => hostaddr));
+
+export async function drainedHosts(
+  { catalog }: Services,
+  signal?: AbortSignal,
+): Promise<ReadonlySet<string>> {
+  return drainedAmong(await catalog.database.read((sql) => catalog.machines.list(sql), signal));
+}
+
 /** Address of a host's agent: the reported port, otherwise the default one. */
 export async function agentAt(services: Services, hostaddr: string): Promise<AgentPlace> {
   const { database, agents } = services.catalog;

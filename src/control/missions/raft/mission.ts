@@ -5,6 +5,7 @@ import { choice, metadataKeyword, text } from '../../../base/core/parameters/fie
 import { defineMission } from '../../jobs/mission.ts';
 import { serial } from '../../jobs/plan.ts';
 import type { ManagerPeer, Services } from '../../jobs/services.ts';
+import { drainedHosts } from '../machine/catalog.ts';
 import { addSteps, removeSteps, transferStep } from './steps.ts';
 
 /** An optional last number was an index of managers at the same address; it is accepted and ignored. */
@@ -159,17 +160,21 @@ const notMember = (members: readonly ManagerPeer[]): string =>
  * can.
  */
 async function whyKept(
-  { managers, catalog }: Services,
+  services: Services,
   members: readonly ManagerPeer[],
   leaving: ManagerPeer,
 ): Promise<Refusal | undefined> {
+  const { managers, catalog } = services;
   const staying = members.filter((member) => !sameAddress(member, leaving));
   if (staying.length === 0) return { code: 70_201, rule: 'it is the last manager' };
   const servers = await catalog.database.read((sql) => catalog.metadataNodes.list(sql));
   if (servers.length === 1 && servers[0]?.hostaddr === leaving.hostaddr)
     return { code: 70_201, rule: keeper };
+  const drained = await drainedHosts(services);
   const ready = await Promise.all(
-    staying.map(async (member) => sameAddress(member, managers.self) || managers.isReady(member)),
+    staying
+      .filter(({ hostaddr }) => !drained.has(hostaddr))
+      .map(async (member) => sameAddress(member, managers.self) || managers.isReady(member)),
   );
   const answering = ready.filter(Boolean).length;
   if (answering > staying.length / 2) return undefined;

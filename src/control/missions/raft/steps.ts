@@ -3,6 +3,7 @@ import { colonAddress, sameAddress, type HostPort } from '../../../base/core/mod
 import { sleep } from '../../../base/core/timing.ts';
 import type { Step } from '../../jobs/plan.ts';
 import type { ManagerGroup, ManagerPeer, Services } from '../../jobs/services.ts';
+import { drainedHosts } from '../machine/catalog.ts';
 import { knownManagers } from './known-managers.ts';
 
 const changeMs = 90_000;
@@ -66,10 +67,12 @@ export function leaveStep(where: string, isLeaving: (manager: HostPort) => boole
     key: 'hand_over',
     title: `move the leader away from ${where}`,
     deadlineMs: handOverMs,
-    async run({ services: { managers }, signal }) {
+    async run({ services, signal }) {
+      const { managers } = services;
       if (!isLeaving(managers.self)) return null;
+      const drained = await drainedHosts(services, signal);
       for (const other of await managers.members()) {
-        if (isLeaving(other) || !(await managers.isReady(other))) continue;
+        if (isLeaving(other) || drained.has(other.hostaddr) || !(await managers.isReady(other))) continue;
         return handOver(managers, other, signal);
       }
       throw new KlusterError('leader_not_moved', 'no other manager can lead now');

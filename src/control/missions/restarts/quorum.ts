@@ -2,6 +2,7 @@ import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import type { StorageNode } from '../../../base/core/model.ts';
 import { until } from '../../../base/core/timing.ts';
 import type { Context } from '../clusters/orders.ts';
+import { drainedHosts } from '../machine/catalog.ts';
 import { readShard, type ShardNow } from '../nodes/shard-now.ts';
 import { faultAmong } from './storage-node.ts';
 
@@ -37,7 +38,8 @@ export async function requireQuorumWithout(
   try {
     await until(signal, repairMs, 'the shard to work without the node', async () => {
       const now = await readShard(services, shardId, signal);
-      const others = now.nodes.filter((node) => node.id !== id);
+      const drained = await drainedHosts(services, signal);
+      const others = now.nodes.filter((node) => node.id !== id && !drained.has(node.hostaddr));
       return (await lackOfQuorum(now, others, signal)) ?? true;
     });
   } catch (error) {

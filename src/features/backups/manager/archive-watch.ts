@@ -17,7 +17,7 @@ import type { ArchiveState, ArchiveStates } from '../../../control/queries/archi
 import type { NextCheck } from '../../../control/ha/watch/check-queue.ts';
 import { spread, WatchLoop, type WatchContext } from '../../../control/ha/watch/watch-loop.ts';
 import { metadataStorers } from '../../../control/jobs/metadata-storers.ts';
-import type { Services } from '../../../control/jobs/services.ts';
+import { isAway, type Services } from '../../../control/jobs/services.ts';
 import type { JobChange } from '../../../control/jobs/environment.ts';
 import { endArchive } from '../missions/backup-storage/end-archive.ts';
 import { sealPlace } from '../missions/backup/place.ts';
@@ -121,9 +121,10 @@ export class ArchiveWatch {
 
   /** Null if the shard has no node that could store its logs. */
   async #archiveShard(shard: ShardId, watched: Watched, signal: AbortSignal): Promise<OperationView | null> {
-    const { catalog, agents } = this.#services;
+    const { catalog, agents, liveness } = this.#services;
     const nodes = (await catalog.rememberedShards.get(shard, signal))?.nodes ?? [];
-    const chosen = archiverOf(nodes, watched.archiver);
+    const present = nodes.filter((node) => !isAway(liveness, node));
+    const chosen = archiverOf(present, watched.archiver) ?? archiverOf(nodes, watched.archiver);
     if (chosen === undefined) return null;
     const at = { host: agents.of(chosen), instanceId: chosen.instanceId };
     const view = await archiveAt(watched.archive, at, signal);
@@ -131,9 +132,10 @@ export class ArchiveWatch {
     if (watched.archiver === chosen.id) return view;
     // Stops the archiving on all other nodes, which an earlier leader may have started. Until then two nodes
     // may archive, which does no harm.
-    for (const node of nodes.filter(({ id }) => id !== chosen.id))
+    for (const node of present.filter(({ id }) => id !== chosen.id))
       await agents.of(node).removeOperation(archiveKey(watched.archive), { signal });
-    watched.archiver = chosen.id;
+    // A machine that is away may come back with its operation.
+    watched.archiver = present.length === nodes.length ? chosen.id : null;
     return view;
   }
 

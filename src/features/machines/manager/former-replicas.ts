@@ -1,14 +1,16 @@
-import { colonAddress, isInUse, sameAddress } from '../../../base/core/model.ts';
+import { colonAddress, sameAddress } from '../../../base/core/model.ts';
 import { connectedReplicas, stopChannel } from '../../../base/engines/mysql/replication/channel.ts';
 import { acknowledgesSource } from '../../../base/engines/mysql/replication/semi-sync.ts';
+import { Bell } from '../../../base/system/bell.ts';
 import { Remembered } from '../../../control/catalog/database/changes.ts';
 import type { Services } from '../../../control/jobs/services.ts';
 import type { TermContext } from '../../../control/manager/feature.ts';
 import { repeatInTerm } from '../../../control/manager/repeat-in-term.ts';
 import { readShard } from '../../../control/missions/nodes/shard-now.ts';
-import { primaryOf, readFleet, type FleetShard } from '../queries/fleet.ts';
+import { readFleet, type FleetShard } from '../queries/fleet.ts';
 
 const intervalMs = 1000;
+const fleetAgeMs = 60_000;
 const limits = { connectTimeoutMs: 2000 };
 
 /**
@@ -18,19 +20,20 @@ const limits = { connectTimeoutMs: 2000 };
 export function startFormerReplicas({ services, resources }: TermContext): void {
   const { catalog, liveness } = services;
   const { database, pendingRemovals } = catalog;
-  const suspects = new Remembered(database.changes, async (_: null, signal) => {
-    const pending = await database.peek((sql) => pendingRemovals.list(sql), signal);
-    const shards = pending.length === 0 ? [] : (await readFleet(catalog, signal)).shards;
-    return { hosts: new Set(pending.map(({ hostaddr }) => hostaddr)), shards };
+  const pending = new Remembered(database.changes, async (_: null, signal) => {
+    const removals = await database.peek((sql) => pendingRemovals.list(sql), signal);
+    return new Set(removals.map(({ hostaddr }) => hostaddr));
   });
-  const hasStranger = (one: FleetShard): boolean => {
-    const primary = primaryOf(one);
-    const replicas = one.nodes.filter((node) => isInUse(node) && node !== primary);
-    const known = replicas.filter((node) => liveness.instance(node)?.standing?.acknowledges === true);
-    return primary !== undefined && (liveness.instance(primary)?.standing?.acknowledgers ?? 0) > known.length;
+  // Not after each change, because a lost machine is watched for months. An old list only causes needless looks.
+  const fleets = new Remembered(new Bell(), (_: null, signal) => readFleet(catalog, signal), fleetAgeMs);
+  const hasStranger = ({ nodes }: FleetShard): boolean => {
+    const standings = nodes.flatMap((node) => liveness.instance(node)?.standing ?? []);
+    const known = standings.filter(({ acknowledges }) => acknowledges).length;
+    return standings.some(({ acknowledgers }) => acknowledgers > known);
   };
   const work = async (signal: AbortSignal): Promise<void> => {
-    const { hosts, shards } = await suspects.get(null, signal);
+    const hosts = await pending.get(null, signal);
+    const shards = hosts.size === 0 ? [] : (await fleets.get(null, signal)).shards;
     const outcomes = await Promise.allSettled(
       shards.filter((one) => hasStranger(one)).map((one) => stopStrangers(services, one, hosts, signal)),
     );

@@ -2,6 +2,7 @@ import { isExcused } from '../../../base/core/model.ts';
 import { Remembered } from '../../../control/catalog/database/changes.ts';
 import { unfinishedRequests } from '../../../control/catalog/jobs.ts';
 import { ownUser } from '../../../control/jobs/directory.ts';
+import type { JobView } from '../../../control/jobs/mission.ts';
 import type { Services } from '../../../control/jobs/services.ts';
 import type { TermContext } from '../../../control/manager/feature.ts';
 import { repeatInTerm } from '../../../control/manager/repeat-in-term.ts';
@@ -32,21 +33,27 @@ export function startHealing({ services, resources }: TermContext): void {
     const hosts = [...new Set(machines.filter((one) => !isExcused(one)).map(({ hostaddr }) => hostaddr))];
     const silent = hosts.filter((hostaddr) => liveness.isSilent(hostaddr));
     const fleet = silent.length === 0 ? undefined : await fleets.get(null, signal);
-    const missed = silent.filter((one) => fleet !== undefined && allOf(serversOn(fleet, one)).length > 0);
+    const managers = silent.length === 0 ? [] : await services.managers.members();
+    const missed = silent.filter(
+      (one) =>
+        managers.some(({ hostaddr }) => hostaddr === one) ||
+        (fleet !== undefined && allOf(serversOn(fleet, one)).length > 0),
+    );
     dead.see(missed, hosts.length - silent.length + missed.length, performance.now());
     if (healing === undefined || fleet === undefined) return;
     const hostaddr = dead.next(healing.afterSeconds * 1000, performance.now());
     if (hostaddr === undefined) return;
-    if ((await database.peek((sql) => unfinishedRequests(sql, replaceMachine.jobType), signal)).length > 0)
-      return;
+    const jobs = await database.peek((sql) => unfinishedRequests(sql, replaceMachine.jobType), signal);
+    if (jobs.some(({ paras }) => paras['hostaddr'] === hostaddr || Boolean(paras['while_dead']))) return;
     if (!(await isDead(services, { hostaddr, ...serversOn(fleet, hostaddr) }, signal))) {
       dead.lives(hostaddr);
       return;
     }
+    let job: JobView | null = null;
     try {
-      await heal(services, { hostaddr, fleet, healing }, signal);
+      job = await heal(services, { hostaddr, fleet, healing }, signal);
     } finally {
-      dead.tried(hostaddr, performance.now());
+      dead.tried(hostaddr, performance.now(), job?.status === 'failed');
     }
   };
   repeatInTerm(services, { name: 'healing', intervalMs, work }, resources);
@@ -63,11 +70,14 @@ async function heal(
   services: Services,
   { hostaddr, fleet, healing }: Patient,
   signal: AbortSignal,
-): Promise<void> {
-  const { servers, manager, missing } = await surveyReplacement({ services, signal }, fleet, { hostaddr });
+): Promise<JobView | null> {
+  const { servers, manager, missing } = await surveyReplacement({ services, signal }, fleet, {
+    hostaddr,
+    while_dead: true,
+  });
   if (servers.length === 0 && manager === null) {
     services.logger.warn({ machine: hostaddr, missing }, 'nothing of a dead machine can be replaced');
-    return;
+    return null;
   }
   const { jobType } = replaceMachine;
   const paras = {
@@ -77,7 +87,7 @@ async function heal(
     pv_limit: String(healing.limitMbPerSecond),
   };
   const request = { job_type: jobType, user_name: ownUser, paras };
-  await services.jobs.waitFor(
+  return services.jobs.waitFor(
     await services.jobs.submit({ jobType, paras, request, userName: ownUser }),
     signal,
   );

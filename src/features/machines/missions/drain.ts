@@ -11,17 +11,17 @@ import { catalogStep } from '../../../control/missions/catalog-step.ts';
 import type { Context } from '../../../control/missions/clusters/orders.ts';
 import { hostaddr } from '../../../control/missions/machine/parameters.ts';
 import { restartRetry } from '../../../control/missions/nodes/instances.ts';
-import { promisedNodes } from '../../../control/missions/placing/promised-nodes.ts';
 import { leaveStep } from '../../../control/missions/raft/steps.ts';
 import { absenceRecord, readAbsence, writeAbsence } from '../catalog/absences.ts';
 import { someOf } from '../core/some-of.ts';
 import { allOf, primaryOf, readFleet, requireMachine, serversOn } from '../queries/fleet.ts';
-import { drainObstacles } from './drain-obstacles.ts';
+import { drainObstacles, unfinishedWork } from './drain-obstacles.ts';
 import { moveStep, primaryMove, primaryMoves } from './primaries.ts';
 import {
   admitMachine,
   controlChild,
   controlServer,
+  goingOn,
   inLanes,
   machineServer,
   machineServerOf,
@@ -98,8 +98,13 @@ async function prepareDrain(
   const fleet = await readFleet(catalog, signal);
   const machine = requireMachine(fleet.machines, address);
   const { storage, comps, proxies } = serversOn(fleet, address);
-  if ([...storage, ...comps, ...proxies].some(isInUse)) await services.agents.of(machine).about({ signal });
-  if (!force) await requireNoNewNodes(context, address);
+  const former = await catalog.database.read((sql) => readAbsence(sql, address), signal);
+  // A drained machine may be down, and get more time.
+  if (former?.reason !== 'drained' && [...storage, ...comps, ...proxies].some(isInUse))
+    await services.agents.of(machine).about({ signal });
+  const work = force ? [] : await unfinishedWork(context, fleet, address);
+  if (work.length > 0)
+    throw new KlusterError('drain_refused', `wait until this is over: ${someOf(work, '; ')}`);
   const { outages, hasOtherLeader, shards } = await drainObstacles(context, fleet, address);
   if (outages.length > 0 && !force)
     throw new KlusterError('drain_refused', `without ${address}, ${someOf(outages, '; ')}`);
@@ -109,7 +114,7 @@ async function prepareDrain(
     (node) => isInUse(node) && !(node.shardId === metadataShardId && shards.has(metadataShardId)),
   );
   return {
-    former: await catalog.database.read((sql) => readAbsence(sql, address), signal),
+    former,
     handsOver: hasOtherLeader,
     moves: primaryMoves(services.liveness, fleet, (one) => primaryOf(one)?.hostaddr === address, address),
     compute: [...comps, ...proxies].filter(isInUse).map((server) => machineServerOf(server)),
@@ -117,12 +122,6 @@ async function prepareDrain(
       .toSorted((one, other) => Number(one.memberState === 'source') - Number(other.memberState === 'source'))
       .map((node) => machineServerOf(node)),
   };
-}
-
-async function requireNoNewNodes({ services: { catalog }, signal }: Context, address: string): Promise<void> {
-  const promised = await catalog.database.read((sql) => promisedNodes(catalog, sql), signal);
-  if (promised.some((node) => node.hostaddr === address))
-    throw new KlusterError('drain_refused', `a running job creates nodes on ${address}: wait for its end`);
 }
 
 function drainSteps(paras: Paras, prepared: Prepared): readonly PlanNode<Services>[] {
@@ -134,7 +133,12 @@ function drainSteps(paras: Paras, prepared: Prepared): readonly PlanNode<Service
       children: (context) => [controlChild(context, server, 'stop')],
       run: (context) => controlServer(context, server, { control: 'stop', keep_quorum: force ? '0' : '1' }),
     });
-  const byGroup = { groupOf: ({ group }: MachineServer) => group, stepOf: stop };
+  // With `force`, what cannot be moved or stopped goes down with the machine.
+  const tried = (step: Step<Services>): Step<Services> => (force ? goingOn(step) : step);
+  const byGroup = {
+    groupOf: ({ group }: MachineServer) => group,
+    stepOf: (server: MachineServer) => tried(stop(server)),
+  };
   return [
     markStep(paras, prepared),
     ...(prepared.handsOver ? [leaveStep(address, (manager) => manager.hostaddr === address)] : []),
@@ -143,7 +147,7 @@ function drainSteps(paras: Paras, prepared: Prepared): readonly PlanNode<Service
       title: 'hand over the primaries',
       atOnce: switchesAtOnce,
       groupOf: ({ shardId }) => shardId,
-      stepOf: (move) => moveStep(move, 'anywhere'),
+      stepOf: (move) => tried(moveStep(move, 'anywhere')),
     }),
     ...inLanes(prepared.compute, {
       key: 'compute',
@@ -214,11 +218,11 @@ function checkStep(address: string): Step<Services> {
     deadlineMs: 120_000,
     retry: { ...restartRetry, isPassing: () => true },
     async run(context) {
-      await requireNoNewNodes(context, address);
       const fleet = await readFleet(context.services.catalog, context.signal);
       const running = allOf(serversOn(fleet, address)).filter(isInUse);
       const reasons = [
         ...running.map((server) => `${colonAddress(server)} was started meanwhile`),
+        ...(await unfinishedWork(context, fleet, address)),
         ...(await drainObstacles(context, fleet, address)).outages,
       ];
       if (reasons.length > 0) throw new KlusterError('drain_refused', someOf(reasons, '; '));

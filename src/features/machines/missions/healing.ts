@@ -22,30 +22,39 @@ export const setHealing = defineImmediateJob<Services>()({
   touches: 'installation',
   summary: 'Let the manager replace machines that have been dead for some time',
   paras: Type.Object({
-    after: integer({
-      description:
-        'Seconds for which a machine must have been dead. Choose more than a reboot takes. 0: never.',
-      unit: 'seconds',
-      minimum: 0,
-      maximum: 30 * 86_400,
-      codes: { invalid: 70_005 },
-      example: '1800',
-    }),
+    after: Type.Optional(
+      integer({
+        description:
+          'Seconds for which a machine must have been dead. Choose more than a reboot takes. 0: never.',
+        unit: 'seconds',
+        minimum: 0,
+        maximum: 30 * 86_400,
+        codes: { invalid: 70_005 },
+        example: '1800',
+      }),
+    ),
     at_once: replaceParas.properties.at_once,
     pv_limit: replaceParas.properties.pv_limit,
   }),
   example: { after: '1800' },
   changes: true,
-  async answer(
-    { catalog },
-    { after, at_once: atOnce = defaultAtOnce, pv_limit: limitMbPerSecond = 0 },
-    signal,
-  ) {
-    if (after > 0 && after < leastSeconds)
+  async answer({ catalog }, { after, at_once: atOnce, pv_limit: limit }, signal) {
+    if (after !== undefined && after > 0 && after < leastSeconds)
       throw parasError('after', after, `must be 0, or at least ${String(leastSeconds)} seconds`, 70_005);
-    const healing = after === 0 ? undefined : { afterSeconds: after, atOnce, limitMbPerSecond };
-    await catalog.database.write((sql) => writeHealing(sql, healing), signal);
-    return healingJson(healing);
+    return catalog.database.write(async (sql) => {
+      // What the request does not name stays as it is.
+      const before = await readHealing(sql);
+      const afterSeconds = after ?? before?.afterSeconds;
+      if (afterSeconds === undefined)
+        throw parasError('after', after, 'is required while healing is off', 70_005);
+      const limits = {
+        atOnce: atOnce ?? before?.atOnce ?? defaultAtOnce,
+        limitMbPerSecond: limit ?? before?.limitMbPerSecond ?? 0,
+      };
+      const healing = afterSeconds === 0 ? undefined : { afterSeconds, ...limits };
+      await writeHealing(sql, healing);
+      return healingJson(healing);
+    }, signal);
   },
 });
 

@@ -50,10 +50,17 @@ export function primaryMoves(
   });
 }
 
-export const switchChild = ({ jobId }: Context, move: Pick<PrimaryMove, 'shardId'>): Child => ({
-  jobType: 'manual_switch',
-  key: `job${String(jobId)}:switch:${String(move.shardId)}`,
-});
+/** The switchover to the planned node, and the one that follows if that is refused. */
+export function switchChildren(
+  { jobId }: Context,
+  move: Pick<PrimaryMove, 'shardId'>,
+): readonly [Child, Child] {
+  const child = (name: string): Child => ({
+    jobType: 'manual_switch',
+    key: `job${String(jobId)}:${name}:${String(move.shardId)}`,
+  });
+  return [child('planned_switch'), child('other_switch')];
+}
 
 /** What happens if no node on the planned machine can take over: one on any other machine does, or none. */
 type Fallback = 'anywhere' | 'only there';
@@ -64,35 +71,45 @@ export async function movePrimary(
   move: Omit<PrimaryMove, 'name'>,
   fallback: Fallback,
 ): Promise<void> {
-  const { services, signal } = context;
-  await runJobIfNeeded(context, switchChild(context, move), async (): Promise<JsonObject | null> => {
-    const record = await services.catalog.shardRecords.find(shardId(move.shardId), signal);
-    const primary = record && primaryOf(record);
-    if (record === undefined || primary?.hostaddr !== move.from) return null;
-    const paras = {
-      cluster_id: String(record.cluster.id),
-      shard_id: String(move.shardId),
-      master_hostaddr: underscoreAddress(primary),
-    };
-    const planned = record.nodes.filter(({ hostaddr }) => hostaddr === move.to);
-    const others = record.nodes.filter(({ hostaddr }) => hostaddr !== move.to && hostaddr !== move.from);
-    const faults: string[] = [];
-    for (const node of fallback === 'anywhere' ? [...planned, ...others] : planned) {
-      const fault = await faultAmong({ ...record, primary }, [node], signal);
-      if (fault === null) return { ...paras, assign_hostaddr: underscoreAddress(node) };
-      faults.push(fault);
-    }
-    throw new KlusterError(
-      'switchover_refused',
-      `no node of ${shardName(record)} can take over: ${faults.join('; ')}`,
-    );
-  });
+  const [planned, other] = switchChildren(context, move);
+  try {
+    await runJobIfNeeded(context, planned, () => switchParas(context, move, move.to));
+  } catch (error) {
+    if (fallback !== 'anywhere' || !(error instanceof KlusterError) || context.signal.aborted) throw error;
+    await runJobIfNeeded(context, other, () => switchParas(context, move, null));
+  }
+}
+
+/** @param to null: the switchover takes the least delayed replica */
+async function switchParas(
+  { services, signal }: Context,
+  move: Omit<PrimaryMove, 'name'>,
+  to: string | null,
+): Promise<JsonObject | null> {
+  const record = await services.catalog.shardRecords.find(shardId(move.shardId), signal);
+  const primary = record && primaryOf(record);
+  if (record === undefined || primary?.hostaddr !== move.from) return null;
+  const paras = {
+    cluster_id: String(record.cluster.id),
+    shard_id: String(move.shardId),
+    master_hostaddr: underscoreAddress(primary),
+  };
+  if (to === null) return paras;
+  let fault: string | null = `it has no node on ${to}`;
+  for (const node of record.nodes.filter(({ hostaddr }) => hostaddr === to)) {
+    fault = await faultAmong({ ...record, primary }, [node], signal);
+    if (fault === null) return { ...paras, assign_hostaddr: underscoreAddress(node) };
+  }
+  throw new KlusterError(
+    'switchover_refused',
+    `the primary of ${shardName(record)} cannot move to ${to}: ${fault}`,
+  );
 }
 
 export const moveStep = (move: PrimaryMove, fallback: Fallback): Step<Services> =>
   parentStep({
     key: `shard_${String(move.shardId)}`,
     title: `move the primary of ${move.name} to ${move.to}`,
-    children: (context) => [switchChild(context, move)],
+    children: (context) => switchChildren(context, move),
     run: (context) => movePrimary(context, move, fallback),
   });

@@ -1,9 +1,9 @@
 import Type from 'typebox';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { groupBy } from '../../../base/core/group-by.ts';
-import { colonAddress } from '../../../base/core/model.ts';
+import { colonAddress, isInUse } from '../../../base/core/model.ts';
 import { stalledMs } from '../../../base/core/progress.ts';
-import { until } from '../../../base/core/timing.ts';
+import { sleep, until } from '../../../base/core/timing.ts';
 import { suspendedUntil } from '../../../control/catalog/noswitch.ts';
 import { defineMission } from '../../../control/jobs/mission.ts';
 import { serial, type PlanNode, type Step } from '../../../control/jobs/plan.ts';
@@ -12,8 +12,9 @@ import type { Context } from '../../../control/missions/clusters/orders.ts';
 import { untilServing } from '../../../control/missions/nodes/await-replication.ts';
 import { hostaddr } from '../../../control/missions/machine/parameters.ts';
 import { restartRetry } from '../../../control/missions/nodes/instances.ts';
+import { readShard } from '../../../control/missions/nodes/shard-now.ts';
 import { restartedNodeOf } from '../../../control/missions/restarts/restart.ts';
-import { catchUpMs, untilCaughtUp } from '../../../control/missions/restarts/storage-node.ts';
+import { catchUpMs, faultAmong, untilCaughtUp } from '../../../control/missions/restarts/storage-node.ts';
 import { managersNow } from '../../../control/queries/managers-now.ts';
 import { readAbsence, writeAbsence } from '../catalog/absences.ts';
 import { someOf } from '../core/some-of.ts';
@@ -40,14 +41,18 @@ import {
   type MachineServer,
 } from './steps.ts';
 
-/** In ms; the command may follow the reboot at once. */
+/** In ms; the machine may still be down, or go down only after the job has begun. */
 const bootMs = 600_000;
+const settleMs = 60_000;
+const pollMs = 500;
 const startsAtOnce = 4;
 
 const returnPrepared = Type.Object({
   /** In the order in which they start. */
   storage: Type.Array(machineServer),
   compute: Type.Array(machineServer),
+  /** All storage nodes that should work, also those that the machine starts itself. */
+  replicas: Type.Array(machineServer),
   moves: Type.Array(primaryMove),
 });
 
@@ -93,6 +98,9 @@ async function prepareReturn({ services, signal }: Context, address: string): Pr
   return {
     storage: toStart([...(primariesFirst.get('source') ?? []), ...(primariesFirst.get('replica') ?? [])]),
     compute: toStart([...comps, ...proxies]),
+    replicas: storage
+      .filter((node) => isInUse(node) || stopped.has(node.instanceId))
+      .map((node) => machineServerOf(node)),
     moves: primaryMoves({ isSilent }, afterReturn(fleet, address, stopped), mayMove),
   };
 }
@@ -109,13 +117,16 @@ function afterReturn(fleet: Fleet, address: string, stopped: ReadonlySet<string>
 }
 
 /** Nothing is undone: after a failure or a cancel, what runs goes on running. */
-function returnSteps(address: string, { storage, compute, moves }: Prepared): readonly PlanNode<Services>[] {
+function returnSteps(
+  address: string,
+  { storage, compute, replicas, moves }: Prepared,
+): readonly PlanNode<Services>[] {
   const byGroup = { atOnce: startsAtOnce, groupOf: ({ group }: MachineServer) => group };
   return [
     bootStep(address),
     ...inLanes(storage, { key: 'storage', title: 'start the storage nodes', ...byGroup, stepOf: startStep }),
     ...inLanes(compute, { key: 'compute', title: 'start the compute nodes', ...byGroup, stepOf: startStep }),
-    ...inLanes(storage, {
+    ...inLanes(replicas, {
       key: 'catch_up',
       title: 'let the replicas catch up',
       ...byGroup,
@@ -129,6 +140,7 @@ function returnSteps(address: string, { storage, compute, moves }: Prepared): re
       groupOf: ({ shardId }) => shardId,
       stepOf: (move) => goingOn(moveStep(move, 'only there')),
     }),
+    checkStep(address),
   ];
 }
 
@@ -139,18 +151,16 @@ function bootStep(address: string): Step<Services> {
     title: `wait until ${address} answers`,
     deadlineMs: 2 * bootMs,
     retry: { attempts: 1, firstDelayMs: 0, maximumDelayMs: 0 },
-    async run({ services, signal }) {
-      const { liveness } = services;
-      await until(signal, bootMs, `${address} to answer`, async () => {
-        if (!liveness.isOnline(address) || liveness.isSilent(address)) return 'its agent does not answer';
-        const managers = await managersNow(services);
-        const isMissing = managers.some((one) => one.hostaddr === address && one.status === 'offline');
-        return isMissing ? 'its manager does not answer' : true;
-      });
-      return null;
-    },
+    run: (context) => untilOnline(context, address).then(() => null),
   };
 }
+
+const untilOnline = ({ services: { liveness }, signal }: Context, address: string): Promise<void> =>
+  until(signal, bootMs, `${address} to answer`, () =>
+    Promise.resolve(
+      (liveness.isOnline(address) && !liveness.isSilent(address)) || 'its agent does not answer',
+    ),
+  );
 
 const startStep = (server: MachineServer): Step<Services> =>
   goingOn(
@@ -158,7 +168,10 @@ const startStep = (server: MachineServer): Step<Services> =>
       key: `start_${String(server.port)}`,
       title: `start ${server.instanceId}`,
       children: (context) => [controlChild(context, server, 'start')],
-      run: (context) => controlServer(context, server, { control: 'start' }),
+      async run(context) {
+        await untilOnline(context, server.hostaddr);
+        await controlServer(context, server, { control: 'start' });
+      },
     }),
   );
 
@@ -193,6 +206,43 @@ function serveStep(address: string, servers: readonly MachineServer[]): Step<Ser
       if (left.length > 0)
         throw new KlusterError('machine_not_returned', `${someOf(left.map(colonAddress))} did not start`);
       await catalog.database.write((sql) => writeAbsence(sql, address, null), signal);
+      return null;
+    },
+  };
+}
+
+/** The next machine may be drained only if this one works. */
+function checkStep(address: string): Step<Services> {
+  const faultsOf = async ({ services, signal }: Context): Promise<readonly string[]> => {
+    const { storage, comps } = serversOn(await readFleet(services.catalog, signal), address);
+    const faults: string[] = [];
+    for (const node of storage.filter(isInUse)) {
+      const fault = await faultAmong(await readShard(services, node.shardId, signal), [node], signal);
+      if (fault !== null) faults.push(fault);
+    }
+    const managers = await managersNow(services);
+    return [
+      ...faults,
+      ...comps
+        .filter(({ status }) => status === 'inactive')
+        .map((comp) => `${colonAddress(comp)} is inactive`),
+      ...managers
+        .filter((one) => one.hostaddr === address && one.status === 'offline')
+        .map((one) => `the manager ${colonAddress(one)} does not answer`),
+    ];
+  };
+  return {
+    kind: 'step',
+    key: 'check',
+    title: `check that everything on ${address} works`,
+    deadlineMs: 10 * settleMs,
+    async run(context) {
+      const deadline = performance.now() + settleMs;
+      for (let faults = await faultsOf(context); faults.length > 0; faults = await faultsOf(context)) {
+        if (performance.now() > deadline)
+          throw new KlusterError('machine_not_returned', someOf(faults, '; '));
+        await sleep(pollMs, context.signal);
+      }
       return null;
     },
   };

@@ -72,6 +72,17 @@ export async function disconnectOlder(session: SqlSession, users: readonly strin
   }
 }
 
+/** Ends the threads that send binary logs to these IP addresses. @returns their number */
+export async function disconnectReaders(session: SqlSession, addresses: readonly string[]): Promise<number> {
+  const readers = (await session.query('SHOW PROCESSLIST')).filter(
+    (row) =>
+      textOf(row, 'Command').startsWith('Binlog Dump') &&
+      addresses.includes(textOf(row, 'Host').replace(/:\d+$/, '')),
+  );
+  for (const row of readers) await disconnect(session, numberOf(row, 'Id'));
+  return readers.length;
+}
+
 export const disconnect = (session: SqlSession, id: number): Promise<void> => kill(session, 'CONNECTION', id);
 
 /** Ends only the statement of a session. */

@@ -262,7 +262,10 @@ async function dismiss(scope: Scope, one: ImportRecord, kept: Worker | null): Pr
 
 async function remove({ services, signal }: Scope, one: ImportRecord, worker: Worker): Promise<boolean> {
   const { agents, catalog, liveness, logger } = services;
-  if (liveness.isSilent(worker.hostaddr)) return false;
+  const isDeleted = async (): Promise<boolean> =>
+    (await catalog.database.read((sql) => catalog.machines.list(sql, { hostaddr: worker.hostaddr }), signal))
+      .length === 0;
+  if (liveness.isSilent(worker.hostaddr)) return isDeleted();
   try {
     await withDeadline(removalMs, signal, (bounded) =>
       agents.of(worker).removeOperation(keyOf(one, worker), { signal: bounded }),
@@ -271,8 +274,7 @@ async function remove({ services, signal }: Scope, one: ImportRecord, worker: Wo
   } catch (error) {
     if (signal.aborted || isStaleEpoch(error)) throw error;
     logger.warn({ import: one.id, reason: errorText(error) }, 'an operation of an import is removed later');
-    const machines = await catalog.database.read((sql) => catalog.machines.list(sql), signal);
-    return !machines.some(({ hostaddr }) => hostaddr === worker.hostaddr);
+    return isDeleted();
   }
 }
 

@@ -34,7 +34,7 @@ export const replaceMachine = defineMission<Services>()({
   prepared: replacePrepared,
   example: { hostaddr: '192.168.0.2' },
   doneText: 'OK',
-  async admit(services, { hostaddr, to = [] }) {
+  async admit(services, { hostaddr, to = [], while_dead: isHealing }) {
     const { database, machines } = services.catalog;
     const known = await database.read((sql) => machines.list(sql));
     const [first, ...rest] = to.flatMap((address, index) =>
@@ -43,8 +43,8 @@ export const replaceMachine = defineMission<Services>()({
         : [parasViolation(`to[${String(index)}]`, address, 'must be another registered machine', 70_005)],
     );
     if (first !== undefined) return { admitted: false, violations: [first, ...rest] };
-    // One at a time: two would choose the same room, and might choose each other.
-    return admitMachine(services, hostaddr, 'replace');
+    // One at a time: two would choose the same room, and might choose each other. But healing waits for no planned work.
+    return admitMachine(services, hostaddr, isHealing === true ? 'heal' : 'replace');
   },
   prepare: prepareReplacement,
   plan: (paras, prepared) =>
@@ -86,7 +86,13 @@ async function prepareReplacement(context: Context, paras: ReplaceParas): Promis
 function replaceSteps(paras: ReplaceParas, prepared: ReplacePrepared): readonly PlanNode<Services>[] {
   const { hostaddr, at_once: atOnce = defaultAtOnce } = paras;
   const { former, manager, servers, missing } = prepared;
-  const restore = (_: Catalog, sql: Sql): Promise<void> => writeAbsence(sql, hostaddr, former);
+  const restore = async ({ instances }: Catalog, sql: Sql): Promise<void> => {
+    // A drain ends with the last server that it has stopped.
+    const stopped = new Set(former?.stopped);
+    const isOver =
+      stopped.size > 0 && !(await instances.list(sql)).some(({ instanceId }) => stopped.has(instanceId));
+    await writeAbsence(sql, hostaddr, isOver ? null : former);
+  };
   const last =
     missing.length > 0 || paras.while_dead === true
       ? { key: 'keep', title: `keep ${hostaddr} registered`, write: restore }

@@ -4,7 +4,11 @@ import type { Cluster, ComputeNode, StorageNode } from '../../../../base/core/mo
 import { dataBytes } from '../../../../base/engines/mysql/copies/data-copies.ts';
 import { metadataSizing } from '../../../../control/missions/add-nodes/metadata-sizing.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
-import { findWholeCluster } from '../../../../control/missions/clusters/whole-cluster.ts';
+import { unfinishedJobs } from '../../../../control/catalog/inspection.ts';
+import { largestGroup } from '../../../../control/missions/add-nodes/prepare.ts';
+import { isPaired } from '../../../../control/missions/clusters/await-standby.ts';
+import { wantedMysqlProxy } from '../../../../control/missions/clusters/proxy-settings.ts';
+import { findWholeCluster, type WholeCluster } from '../../../../control/missions/clusters/whole-cluster.ts';
 import { answerOf } from '../../../../control/missions/nodes/held-by-others.ts';
 import { shardArchitecture, shardVersion } from '../../../../control/missions/nodes/node-versions.ts';
 import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
@@ -18,23 +22,59 @@ const limits = { connectTimeoutMs: 3000 };
 
 const refusal = (why: string): KlusterError => new KlusterError('replacement_refused', why);
 
-async function sizingOf({ services: { catalog }, signal }: Scope, id: Cluster['id']): Promise<NodeSizing> {
-  if (id === metadataClusterId) return metadataSizing;
+async function wholeOf({ services: { catalog }, signal }: Scope, id: Cluster['id']): Promise<WholeCluster> {
   const codes = { unknown: 0, withoutMemo: 0 };
   const whole = await catalog.database.read((sql) => findWholeCluster(catalog, sql, id, codes), signal);
   if ('rule' in whole) throw refusal('its cluster is not complete');
-  return nodeSizing({ ...whole.settings, comps: whole.comps.length });
+  return whole;
 }
 
-export async function computeNeed(scope: Scope, comp: ComputeNode): Promise<Omit<Need, 'peers'>> {
-  return { machineType: 'computer', demand: (await sizingOf(scope, comp.clusterId)).compute };
+const sizingOf = ({ settings, comps }: WholeCluster): NodeSizing =>
+  nodeSizing({ ...settings, comps: comps.length });
+
+/** Jobs that end soon, or that this one starts itself. */
+const shortJobs = new Set(['add_comps', 'delete_comp', 'delete_node', 'manual_switch', 'control_instance']);
+
+/** @throws KlusterError replacement_refused if the jobs for compute nodes could not end */
+export async function computeNeed(
+  scope: Scope,
+  comp: ComputeNode,
+  mayWait: boolean,
+): Promise<Omit<Need, 'peers'>> {
+  const { services, signal } = scope;
+  const whole = await wholeOf(scope, comp.clusterId);
+  for (const { id, name } of whole.shards) {
+    const last = services.shards.lastDiagnosis(id);
+    if (last !== null && last.primary !== null && last.answers.get(last.primary) === false)
+      throw refusal(`${name} of its cluster must work first: ${last.reason}`);
+  }
+  const jobs = mayWait ? [] : await services.catalog.database.read(unfinishedJobs, signal);
+  const lock = `cluster:${String(comp.clusterId)}`;
+  const holder = jobs.find(({ jobType, locks }) => locks.includes(lock) && !shortJobs.has(jobType));
+  if (holder !== undefined) throw refusal(`it waits for job ${String(holder.id)} (${holder.jobType})`);
+  return { machineType: 'computer', demand: sizingOf(whole).compute };
+}
+
+/** What `add_shards` or `delete_shard` would refuse only after other changes. */
+async function requireMovable(scope: Scope, { cluster, settings }: WholeCluster): Promise<void> {
+  const { database, imports } = scope.services.catalog;
+  const why = 'it has no replica, so its tables must move to a new shard, which';
+  if (wantedMysqlProxy(settings) !== undefined)
+    throw refusal(`${why} a cluster with MySQL proxies cannot have`);
+  if (await isPaired(scope, cluster.id))
+    throw refusal(`${why} this job does not do in a primary or standby cluster`);
+  await database.read((sql) => imports.requireNone(sql, cluster.id), scope.signal);
 }
 
 /** @throws KlusterError replacement_refused if there is nothing to copy */
 export async function storageNeed(scope: Scope, node: StorageNode): Promise<Omit<Need, 'peers'>> {
   const { services, signal } = scope;
-  const { cluster, access, primary } = await readShard(services, node.shardId, signal);
-  const { memoryMb, diskMb } = (await sizingOf(scope, node.clusterId)).storage;
+  const { cluster, access, primary, nodes } = await readShard(services, node.shardId, signal);
+  const whole = cluster.id === metadataClusterId ? null : await wholeOf(scope, cluster.id);
+  const { memoryMb, diskMb } = (whole === null ? metadataSizing : sizingOf(whole)).storage;
+  if (whole !== null && cluster.haMode === 'no_rep') await requireMovable(scope, whole);
+  if (cluster.haMode === 'mgr' && nodes.length >= largestGroup)
+    throw refusal('its group can have no further member: delete one first');
   const bytes = await answerOf(signal, () => access.mysql(primary, signal, dataBytes, limits));
   if (bytes === null && cluster.haMode === 'no_rep')
     throw refusal(

@@ -1,16 +1,18 @@
 import { colonAddress } from '../../../../base/core/model.ts';
 import { until } from '../../../../base/core/timing.ts';
 import type { Step } from '../../../../control/jobs/plan.ts';
-import type { Services } from '../../../../control/jobs/services.ts';
+import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import { isAway, type Services } from '../../../../control/jobs/services.ts';
 import { runJobIfNeeded, type Child } from '../../../../control/missions/child-job.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import type { JsonObject } from '../../../../base/core/json.ts';
 import { successorKey } from '../../catalog/successors.ts';
 import { readFleet, serversOn } from '../../queries/fleet.ts';
 import { isDead } from '../../queries/signs-of-life.ts';
-import { movePrimary, switchChild } from '../primaries.ts';
+import { movePrimary, switchChildren } from '../primaries.ts';
 import { findServer, goingOn, parentStep } from '../steps.ts';
 import type { ReplacedManager, ReplacedServer, ReplaceParas } from './parameters.ts';
+import { surveyReplacement } from './survey.ts';
 
 const knownMs = 30_000;
 
@@ -34,7 +36,7 @@ function requestsFor(
       return [
         ['add_shards', { ...cluster, shards: '1', nodes: '1', storage_iplists: target }],
         ['rebalance', { ...cluster, empty_shard_id: String(server.id), reverse_window: '0' }],
-        ['delete_shard', shard],
+        ['delete_shard', { ...shard, drop_old_tables: '1' }],
       ];
     case 'compute':
       return [
@@ -57,9 +59,34 @@ export async function isCalledOff({ services, signal }: Context, paras: ReplaceP
   return !(await isDead(services, { hostaddr, ...servers }, signal));
 }
 
+/** Hours may have passed since the plan. If its machine is no longer fit, the server gets another one. */
+async function stillPlaced(
+  context: Context,
+  server: ReplacedServer,
+  paras: ReplaceParas,
+): Promise<ReplacedServer> {
+  const { catalog, liveness } = context.services;
+  const fleet = await readFleet(catalog, context.signal);
+  const there = fleet.machines.filter(({ hostaddr }) => hostaddr === server.target);
+  const isTaken =
+    server.kind === 'storage' &&
+    serversOn(fleet, server.target).storage.some(({ shardId }) => shardId === server.id);
+  const isFit = there.length > 0 && there.every((one) => one.absence === undefined && !isAway(liveness, one));
+  if (isFit && !isTaken && context.attempt === 1) return server;
+  const { servers, missing } = await surveyReplacement(context, fleet, paras);
+  const anew = servers.find(({ instanceId }) => instanceId === server.instanceId);
+  if (anew === undefined)
+    throw new KlusterError(
+      'replacement_refused',
+      missing.find((why) => why.startsWith(server.name)) ?? 'it has no room',
+    );
+  if (anew.target !== server.target) await context.note(`${server.name} goes to ${anew.target} instead`);
+  return anew;
+}
+
 /** The server is deleted only after its successor works. */
 export function rebuildStep(server: ReplacedServer, paras: ReplaceParas): Step<Services> {
-  const [[addType, addParas], ...removals] = requestsFor(server, paras);
+  const [[addType], ...removals] = requestsFor(server, paras);
   const addChild = ({ jobId }: Context): Child => ({
     jobType: addType,
     key: successorKey(server.instanceId, jobId),
@@ -72,14 +99,16 @@ export function rebuildStep(server: ReplacedServer, paras: ReplaceParas): Step<S
       weight: server.kind === 'compute' ? 2 : 5,
       children: (context) => [
         addChild(context),
-        ...(server.kind === 'storage' ? [switchChild(context, move)] : []),
+        ...(server.kind === 'storage' ? switchChildren(context, move) : []),
         ...removals.map(([jobType]) => ({ jobType })),
       ],
       async run(context) {
         const exists = async (): Promise<boolean> => (await findServer(context, server)) !== undefined;
         if (!server.hasSuccessor) {
           const added = await runJobIfNeeded(context, addChild(context), async () =>
-            (await exists()) && !(await isCalledOff(context, paras)) ? addParas : null,
+            (await exists()) && !(await isCalledOff(context, paras))
+              ? requestsFor(await stillPlaced(context, server, paras), paras)[0][1]
+              : null,
           );
           if (added === null) return;
         }
@@ -89,7 +118,7 @@ export function rebuildStep(server: ReplacedServer, paras: ReplaceParas): Step<S
           await runJobIfNeeded(context, { jobType }, async () => ((await exists()) ? removal : null));
         if (server.kind === 'compute')
           await context.note(
-            `${server.name} has a successor on ${server.target}: give its address to applications and load balancers (kluster url --all)`,
+            `${server.name} has a successor: give its address to applications and load balancers (kluster url --all)`,
           );
       },
     }),

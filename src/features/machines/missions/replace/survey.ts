@@ -2,10 +2,14 @@ import { eachAtOnce } from '../../../../base/core/worker-pool.ts';
 import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { colonAddress, type MachineType, type StorageNode } from '../../../../base/core/model.ts';
 import { candidateMachines, type Candidates } from '../../../../control/missions/placing/candidates.ts';
+import { isAway } from '../../../../control/jobs/services.ts';
+import { drainedAmong } from '../../../../control/missions/machine/catalog.ts';
+import { managersNow } from '../../../../control/queries/managers-now.ts';
+import { readPairs } from '../../../../control/queries/pairs.ts';
 import { metadataNow } from '../../../../control/queries/metadata-now.ts';
 import { earlierSuccessors } from '../../catalog/successors.ts';
 import { spareNodes } from '../../core/redundancy.ts';
-import { clusterName, replicationOf, shardName, type Fleet } from '../../queries/fleet.ts';
+import { clusterName, replicationOf, serversOn, shardName, type Fleet } from '../../queries/fleet.ts';
 import { machineServerOf } from '../steps.ts';
 import { computeNeed, storageNeed, type Scope } from './needs.ts';
 import type { ReplacedManager, ReplacedServer, ReplaceParas, ReplacePrepared } from './parameters.ts';
@@ -15,15 +19,17 @@ const askedAtOnce = 16;
 /** Fewer managers do not survive the loss of one. */
 const enoughManagers = 3;
 
+type Peer = Pick<StorageNode, 'hostaddr' | 'status'>;
+
 interface Leaving {
   readonly server: Omit<ReplacedServer, 'target' | 'hasSuccessor'>;
   /** The lowest is rebuilt first. */
   readonly rank: number;
-  readonly peers: readonly string[];
+  readonly peers: readonly Peer[];
   readonly need: () => Promise<Omit<Need, 'peers'>>;
 }
 
-type Wish = Pick<ReplaceParas, 'hostaddr' | 'to'>;
+type Wish = Pick<ReplaceParas, 'hostaddr' | 'to' | 'while_dead'>;
 
 /** Decides where each server of the machine is rebuilt. Changes nothing. */
 export async function surveyReplacement(
@@ -32,7 +38,7 @@ export async function surveyReplacement(
   wish: Wish,
 ): Promise<Omit<ReplacePrepared, 'former'>> {
   const { services, signal } = scope;
-  const leaving = leavingServers(scope, fleet, wish.hostaddr).toSorted((one, other) => one.rank - other.rank);
+  const leaving = leavingServers(scope, fleet, wish).toSorted((one, other) => one.rank - other.rank);
   const needs = new Map<Leaving, Omit<Need, 'peers'> | string>();
   await eachAtOnce(leaving, askedAtOnce, async (one) => {
     needs.set(one, await one.need().catch((error: unknown) => reasonOf(error, signal)));
@@ -44,25 +50,32 @@ export async function surveyReplacement(
   for (const one of leaving) {
     const { server, peers } = one;
     const need = needs.get(one) ?? '';
-    const made = earlier.get(server.instanceId);
+    const made = peers.filter(({ hostaddr }) => hostaddr === earlier.get(server.instanceId));
     const siblings = servers.filter(({ group }) => group === server.group).map(({ target }) => target);
     try {
       if (typeof need === 'string') missing.push(`${server.name}: ${need}`);
-      else if (made !== undefined && peers.includes(made))
-        servers.push({ ...server, target: made, hasSuccessor: true });
-      else {
+      else if (made[0] === undefined) {
         // Shards without replicas need not keep apart from each other.
-        const others = server.kind === 'shard' ? [] : [...peers, ...siblings];
+        const others = server.kind === 'shard' ? [] : [...peers.map(({ hostaddr }) => hostaddr), ...siblings];
         servers.push({ ...server, target: room.take({ ...need, peers: others }), hasSuccessor: false });
-      }
+      } else if (made.every((peer) => works(scope, peer)))
+        servers.push({ ...server, target: made[0].hostaddr, hasSuccessor: true });
+      else
+        missing.push(
+          `${server.name}: its successor on ${made[0].hostaddr} does not work; start or delete it`,
+        );
     } catch (error) {
       missing.push(`${server.name}: ${reasonOf(error, signal)}`);
     }
   }
+  missing.push(...(await keptChanges(scope, fleet, wish.hostaddr)));
   const manager = await surveyManager(scope, fleet, wish);
   if (typeof manager === 'string') return { servers, manager: null, missing: [manager, ...missing] };
   return { servers, manager, missing };
 }
+
+const works = ({ services }: Scope, server: Peer): boolean =>
+  server.status === 'active' && !isAway(services.liveness, server);
 
 function reasonOf(error: unknown, signal: AbortSignal): string {
   signal.throwIfAborted();
@@ -74,12 +87,12 @@ function reasonOf(error: unknown, signal: AbortSignal): string {
  * A cluster without a compute node comes first, then the shards by the number of nodes that may still fail. Further compute nodes
  * come last, because their jobs may have to wait for others.
  */
-function leavingServers(scope: Scope, { shards, trees }: Fleet, address: string): readonly Leaving[] {
+function leavingServers(scope: Scope, { shards, trees }: Fleet, wish: Wish): readonly Leaving[] {
+  const { hostaddr: address } = wish;
   const isThere = ({ hostaddr }: { readonly hostaddr: string }): boolean => hostaddr === address;
-  const stays = (server: Pick<StorageNode, 'hostaddr' | 'status'>): boolean =>
-    !isThere(server) && server.status === 'active' && !scope.services.liveness.isSilent(server.hostaddr);
-  const hostsOf = (servers: readonly Pick<StorageNode, 'hostaddr'>[]): readonly string[] =>
-    servers.filter((server) => !isThere(server)).map(({ hostaddr }) => hostaddr);
+  const stays = (server: Peer): boolean => !isThere(server) && works(scope, server);
+  const peersAmong = (servers: readonly Peer[]): readonly Peer[] =>
+    servers.filter((server) => !isThere(server));
   const storage = shards.flatMap((one) =>
     one.nodes.filter(isThere).map((node): Leaving => {
       const { cluster, shard } = one;
@@ -89,11 +102,11 @@ function leavingServers(scope: Scope, { shards, trees }: Fleet, address: string)
         need: () => storageNeed(scope, node),
       };
       if (cluster.haMode !== 'no_rep')
-        return { ...facts, server: { ...server, kind: 'storage' }, peers: hostsOf(one.nodes) };
+        return { ...facts, server: { ...server, kind: 'storage' }, peers: peersAmong(one.nodes) };
       const all = shards.filter((other) => other.cluster.id === cluster.id).flatMap(({ nodes }) => nodes);
       // While one shard is emptied, another one of its cluster could get the tables.
       const group = `shards of ${String(cluster.id)}`;
-      return { ...facts, server: { ...server, kind: 'shard', group }, peers: hostsOf(all) };
+      return { ...facts, server: { ...server, kind: 'shard', group }, peers: peersAmong(all) };
     }),
   );
   const compute = trees.flatMap(({ cluster, comps }) =>
@@ -102,8 +115,8 @@ function leavingServers(scope: Scope, { shards, trees }: Fleet, address: string)
       return {
         server: { ...machineServerOf(comp), kind: 'compute', name, clusterId: cluster.id, id: comp.id },
         rank: comps.some(stays) ? Number.MAX_SAFE_INTEGER : Number.MIN_SAFE_INTEGER,
-        peers: hostsOf(comps),
-        need: () => computeNeed(scope, comp),
+        peers: peersAmong(comps),
+        need: () => computeNeed(scope, comp, wish.while_dead !== true),
       };
     }),
   );
@@ -119,6 +132,25 @@ async function roomOf(
   const find = (type: MachineType): Promise<Candidates> => candidateMachines(services, type, others, signal);
   const [storage, computer] = await Promise.all([find('storage'), find('computer')]);
   return new Room({ storage, computer }, new Map(machines.map(({ hostaddr, rackId }) => [hostaddr, rackId])));
+}
+
+/** The follower of a standby keeps received changes on one of its machines, and gives them up when that is removed. */
+async function keptChanges(
+  { services, signal }: Scope,
+  fleet: Fleet,
+  address: string,
+): Promise<readonly string[]> {
+  const { catalog, liveness } = services;
+  if (liveness.isSilent(address)) return [];
+  const { storage } = serversOn(fleet, address);
+  const pairs = await catalog.database.read((sql) => readPairs(catalog, sql), signal);
+  return pairs
+    .filter(({ role, reason }) => role === 'standby' && reason !== null)
+    .filter(({ cluster_id: id }) => storage.some(({ clusterId }) => clusterId === id))
+    .map(
+      ({ cluster_id: id, reason }) =>
+        `the standby cluster ${String(id)} may keep changes there that it cannot get again: ${reason ?? ''}`,
+    );
 }
 
 /**
@@ -139,8 +171,15 @@ async function surveyManager(
   const { nodes } = await metadataNow(services, signal);
   if (nodes.length === 1 && nodes[0]?.hostaddr === address)
     return `the manager ${peer} keeps the only metadata server: give it replicas first (kluster add-nodes --cluster-id -1 --nodes 2)`;
+  const drained = drainedAmong(machines);
+  const others = (await managersNow(services)).filter(({ hostaddr }) => hostaddr !== address);
+  const ready = others.filter(({ hostaddr, status }) => status === 'online' && !drained.has(hostaddr)).length;
+  if (others.length > 0 && ready <= others.length / 2)
+    return `the manager ${peer}: only ${String(ready)} of the ${String(others.length)} others are in service, which is no majority`;
   if (members.length > enoughManagers || members.length === 2) return { peer, successor: null };
-  const hosts = new Set(machines.map(({ hostaddr }) => hostaddr));
+  const hosts = new Set(
+    machines.filter(({ absence }) => absence === undefined).map(({ hostaddr }) => hostaddr),
+  );
   for (const { hostaddr } of members) hosts.delete(hostaddr);
   const waiting = await Promise.all(
     [...hosts].map((hostaddr) => managers.candidate({ hostaddr, port: own.port })),

@@ -1,0 +1,246 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { ClusterJson, JobJson } from '../../../src/base/core/api/rest-types.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
+import { nodesOf } from '../../../src/base/core/nodes-of.ts';
+import { CatalogProbe } from '../../support/catalog/catalog-probe.ts';
+import { askDoctor } from '../../support/healthy.ts';
+import { storagePath } from '../../support/scratch.ts';
+import { expectTransfers } from '../../support/standby/transfers.ts';
+import { at } from '../../support/tours/node-stages.ts';
+import { loginAt, one, patiently, sqlAt, Tour, type Stage } from '../../support/tours/tour.ts';
+
+const timeout = 900_000;
+
+/** An installation with four machines, and a cluster whose writers avoid the first one. */
+function fleet(network: string, shape: (host: (index: number) => string) => JsonObject) {
+  const host = (index: number): string => `${network}.${String(11 + index)}`;
+  let tour: Tour;
+  beforeAll(async () => {
+    tour = await Tour.start({ network, machines: 4 });
+    const defaults = { shards: '1', comps: '2', computer_iplists: [0, 1].map(host) };
+    tour.id = String((await tour.createCluster({ ...defaults, ...shape(host) })).cluster_id);
+    await tour.createBank();
+    tour.writable = tour.writable.filter(({ hostaddr }) => hostaddr !== host(0));
+  }, timeout);
+  afterAll(() => tour?.end());
+  const serversOn = async (index: number) => {
+    const { shards, comps, proxies } = await tour.cluster();
+    return [...shards.flatMap(({ nodes }) => nodes), ...comps, ...proxies].filter(
+      ({ hostaddr }) => hostaddr === host(index),
+    );
+  };
+  return {
+    host,
+    serversOn,
+    test: (name: string, run: Stage['run']) =>
+      it(name, { timeout }, () => tour.pass({ name, jobTypes: [], run })),
+    ended: async (jobType: string, paras: JsonObject): Promise<JobJson> =>
+      tour.installation.ended(await tour.submit(jobType, paras), timeout),
+    preview: (jobType: string, index: number) =>
+      tour.client.preview({ job_type: jobType, paras: { hostaddr: host(index) } }),
+    /** @returns the processes of its servers */
+    async strike(index: number, signal: 'SIGKILL' | 'SIGSTOP'): Promise<readonly number[]> {
+      const pids = (await serversOn(index)).flatMap(({ pid }) => pid ?? []);
+      await tour.installation.killAgent(host(index));
+      for (const pid of pids) process.kill(pid, signal);
+      return pids;
+    },
+  };
+}
+
+const hostsOf = ({ shards }: ClusterJson): readonly string[] =>
+  shards.flatMap(({ nodes }) => nodes.map(({ hostaddr }) => hostaddr)).toSorted();
+
+describe('three nodes with poolers', () => {
+  const { host, test, ended, preview, serversOn, strike } = fleet('127.0.241', (of) => ({
+    ha_mode: 'rbr',
+    nodes: '3',
+    install_pooler: '1',
+    storage_iplists: [0, 1, 2].map(of),
+  }));
+
+  test('the last pooler keeps its machine, and a pooler that was stopped before stays stopped', async (tour) => {
+    const pooler = one((await tour.cluster()).proxies.find(({ hostaddr }) => hostaddr === host(1)));
+    await tour.done('control_instance', { ...at(pooler), control: 'stop' });
+    await expect(preview('drain_machine', 0)).rejects.toThrow('would have no pooler');
+    await tour.done('drain_machine', { hostaddr: host(1) });
+    await tour.done('return_machine', { hostaddr: host(1) });
+    expect((await serversOn(1)).map(({ status }) => status)).toEqual(['active', 'active', 'manual_stop']);
+    await tour.done('control_instance', { ...at(pooler), control: 'start' });
+  });
+
+  test('a copy of a node holds up the drain', async (tour) => {
+    const copy = await tour.submit('add_nodes', { cluster_id: tour.id, nodes: '1', pv_limit: '1' });
+    await expect(preview('drain_machine', 0)).rejects.toThrow(`job ${copy} copies a node`);
+    await tour.client.cancel(copy);
+    await tour.installation.ended(copy);
+  });
+
+  test('a node that runs on a drained machine counts for nothing; a return outlasts a late reboot', async (tour) => {
+    await tour.done('drain_machine', { hostaddr: host(0) });
+    await tour.done('control_instance', { ...at(one((await serversOn(0))[0])), control: 'start' });
+    await expect(preview('drain_machine', 2)).rejects.toThrow('needs 2 working nodes, and would have 1');
+    const id = await tour.submit('return_machine', { hostaddr: host(0) });
+    await tour.installation.when(id, 'begun', ({ steps }) => steps[0]?.state === 'done');
+    await tour.installation.killAgent(host(0));
+    const failed = async () =>
+      (await tour.client.jobs()).jobs.some(({ job_id: job, status }) => job > id && status === 'failed');
+    await expect.poll(failed, patiently).toBe(true);
+    await tour.installation.startAgent(host(0));
+    await tour.succeeded(id);
+    expect((await serversOn(0)).map(({ status }) => status)).toEqual(['active', 'active', 'active']);
+  });
+
+  test('the setting keeps what a request does not name', async (tour) => {
+    await expect(tour.ask('set_healing', { at_once: '4' })).rejects.toThrow('required while healing is off');
+    await tour.ask('set_healing', { after: '30m', pv_limit: '100M' });
+    expect(await tour.ask('set_healing', { at_once: '4' })).toEqual({
+      after: '1800',
+      at_once: '4',
+      pv_limit: '100',
+    });
+    await tour.ask('set_healing', { after: '0' });
+  });
+
+  test('without the machine of the archiving node, another one archives, and an alarm names the command', async (tour) => {
+    await tour.done('create_backup_storage', { name: 'disk', stype: 'LOCAL', path: await storagePath() });
+    const { id, primary, nodes } = await tour.shard();
+    const archiver = one(nodes.find(({ hostaddr }) => hostaddr === host(0)));
+    // The first replica archives.
+    const other = one(nodes.find(({ hostaddr }) => hostaddr === host(2)));
+    expect(nodes.indexOf(archiver)).toBeLessThan(2);
+    if (primary !== other)
+      await tour.change('manual_switch', {
+        shard_id: id,
+        master_hostaddr: `${primary.hostaddr}:${primary.port}`,
+        assign_hostaddr: `${other.hostaddr}:${other.port}`,
+      });
+    await tour.change('manual_backup_cluster', { urgent: '1' });
+    await strike(0, 'SIGKILL');
+    const since = Date.now() + 5000;
+    const storedUntil = async () => Date.parse((await tour.cluster()).shards[0]?.archive?.stored_until ?? '');
+    await expect.poll(storedUntil, patiently).toBeGreaterThan(since);
+    const message = async () =>
+      (await tour.client.alarms({ lasting: true })).alarms.find(({ type }) => type === 'failover_impossible')
+        ?.message;
+    await expect
+      .poll(message, patiently)
+      .toMatch(new RegExp(`shard_1 of cluster 1.*kluster machine replace ${host(0)}`));
+    await tour.installation.startAgent(host(0));
+    await tour.done('return_machine', { hostaddr: host(0) });
+  });
+
+  test('a replica that was deleted unseen stops replicating, and its compute node harms nothing', async (tour) => {
+    const [node, comp] = await serversOn(0);
+    const probe = await CatalogProbe.open(tour.installation.home);
+    const record = one(
+      (await probe.cluster(Number(tour.id))).shards
+        .flatMap(({ primary, replicas }) => [primary, ...replicas])
+        .find(({ port }) => port === node?.port),
+    );
+    const onNode = (sql: string) => probe.onStorage(record, (session) => session.query(sql));
+    try {
+      // On loopback addresses no cable can be pulled.
+      await tour.installation.killAgent(host(0));
+      expect((await ended('replace_machine', { hostaddr: host(0) })).error).toBeNull();
+      expect(nodesOf([await tour.cluster()]).map(({ hostaddr }) => hostaddr)).not.toContain(host(0));
+      await onNode('START REPLICA');
+      const receiver = async () => (await onNode('SHOW REPLICA STATUS'))[0]?.['Replica_IO_Running'];
+      await expect.poll(receiver, patiently).toBe('No');
+      await expect(sqlAt(loginAt(one(comp)), 'DELETE FROM transfers')).rejects.toThrow();
+      expect(await askDoctor(tour.client)).toMatchObject({ clean: true });
+      await tour.installation.startAgent(host(0));
+      await expect.poll(() => probe.rows('SELECT * FROM kluster_pending_removals'), patiently).toEqual([]);
+      await expect(onNode('SELECT 1')).rejects.toThrow();
+    } finally {
+      await probe.close();
+    }
+  });
+});
+
+describe('a group', () => {
+  const { host, test, preview, strike } = fleet('127.0.242', (of) => ({
+    ha_mode: 'mgr',
+    nodes: '3',
+    storage_iplists: [0, 1, 2].map(of),
+  }));
+
+  test('is drained one machine at a time, and a dead member is replaced', async (tour) => {
+    await tour.done('drain_machine', { hostaddr: host(0) });
+    await expect(preview('drain_machine', 2)).rejects.toThrow('needs 2 working nodes');
+    await tour.done('return_machine', { hostaddr: host(0) });
+    await strike(0, 'SIGKILL');
+    await expect.poll(async () => (await tour.shard()).primary.hostaddr, patiently).not.toBe(host(0));
+    await tour.done('replace_machine', { hostaddr: host(0) });
+    expect(hostsOf(await tour.cluster())).toEqual([1, 2, 3].map(host));
+    await tour.expectHealthy();
+  });
+});
+
+describe('two nodes', () => {
+  const { host, test, ended, preview, strike } = fleet('127.0.245', (of) => ({
+    ha_mode: 'rbr',
+    nodes: '2',
+    storage_iplists: [0, 2].map(of),
+  }));
+
+  test('need force for a drain, and get a new replica while commits wait', async (tour) => {
+    await expect(preview('drain_machine', 0)).rejects.toThrow('would stop');
+    await tour.done('drain_machine', { hostaddr: host(0), force: '1', duration: '1' });
+    await strike(0, 'SIGKILL');
+    await tour.ask('set_healing', { after: '10' });
+    await expect
+      .poll(async () => nodesOf([await tour.cluster()]).map(({ hostaddr }) => hostaddr), patiently)
+      .not.toContain(host(0));
+    await tour.installation.startAgent(host(0));
+    await tour.expectHealthy();
+    expect((await tour.client.machines()).filter(({ absence }) => absence !== undefined)).toEqual([]);
+    await tour.ask('set_healing', { after: '0' });
+  });
+
+  test('force drains a primary that nobody can take over', async (tour) => {
+    const { primary, replicas } = await tour.shard();
+    const index = Number(one(replicas[0]).hostaddr.split('.')[3]) - 11;
+    await strike(index, 'SIGKILL');
+    expect((await ended('drain_machine', { hostaddr: primary.hostaddr, force: '1' })).error).toBeNull();
+    await tour.installation.startAgent(host(index));
+    await tour.done('return_machine', { hostaddr: primary.hostaddr });
+  });
+});
+
+describe('shards without replicas', () => {
+  const { host, test, ended, preview, strike } = fleet('127.0.246', (of) => ({
+    shards: '2',
+    storage_iplists: [0, 2].map(of),
+  }));
+
+  test('of a dead machine are named as missing, with the compute node that needs them', async (tour) => {
+    await strike(0, 'SIGKILL');
+    const refusal = () => preview('replace_machine', 0).then(String, String);
+    await expect.poll(refusal, patiently).toMatch(/restore a backup.*of its cluster must work first/);
+    await tour.installation.startAgent(host(0));
+    await tour.expectHealthy();
+  });
+
+  test('of a living machine lose no row, also if an earlier move has left old tables', async (tour) => {
+    const { shards } = await tour.cluster();
+    const [here, there] = [0, 2].map(
+      (index) => one(shards.find(({ nodes }) => nodes[0]?.hostaddr === host(index))).shard_id,
+    );
+    await tour.sql(`CREATE TABLE moved (id int PRIMARY KEY) WITH (shard = ${here})`);
+    await tour.change('expand_cluster', {
+      src_shard_id: one(here),
+      dst_shard_id: one(there),
+      table_list: ['postgres.public.moved'],
+      drop_old_table: '0',
+    });
+    expect(
+      (await ended('replace_machine', { hostaddr: host(0) })).notes.filter((note) =>
+        note.startsWith('could not'),
+      ),
+    ).toEqual([]);
+    const cluster = await tour.cluster();
+    expect([hostsOf(cluster).length, hostsOf(cluster).includes(host(0))]).toEqual([2, false]);
+    for (const comp of cluster.comps) await expectTransfers(loginAt(comp), tour.acknowledged);
+  });
+});
