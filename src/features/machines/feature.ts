@@ -1,6 +1,7 @@
 import type { Feature } from '../../control/cli/feature.ts';
 import { addMachineTasks } from './cli/machine-tasks.ts';
 import { machineProblems } from './manager/alarms.ts';
+import { startFormerComputeNodes } from './manager/former-compute-nodes.ts';
 import { startFormerReplicas } from './manager/former-replicas.ts';
 import { startHealing } from './manager/heal.ts';
 import { drainMachine } from './missions/drain.ts';
@@ -20,5 +21,5 @@ export const machinesFeature: Feature = {
   commands: [addMachineTasks],
   checks: [machineNotices],
   alarms: [machineProblems],
-  loops: [startHealing, startFormerReplicas],
+  loops: [startHealing, startFormerReplicas, startFormerComputeNodes],
 };

@@ -147,11 +147,16 @@ describe('three nodes with poolers', () => {
       await onNode('START REPLICA');
       const receiver = async () => (await onNode('SHOW REPLICA STATUS'))[0]?.['Replica_IO_Running'];
       await expect.poll(receiver, patiently).toBe('No');
-      await expect(sqlAt(loginAt(one(comp)), 'DELETE FROM transfers')).rejects.toThrow();
+      await tour.sql('CREATE TABLE later (id int PRIMARY KEY)');
+      await sqlAt(loginAt(one(comp)), 'INSERT INTO later VALUES (1)');
+      expect(await tour.sql('SELECT id FROM later')).toEqual([{ id: 1 }]);
+      const members = () => probe.rows('SELECT comp_id FROM kluster_all_members');
+      expect(await members()).toHaveLength(3);
       expect(await askDoctor(tour.client)).toMatchObject({ clean: true });
       await tour.installation.startAgent(host(0));
       await expect.poll(() => probe.rows('SELECT * FROM kluster_pending_removals'), patiently).toEqual([]);
       await expect(onNode('SELECT 1')).rejects.toThrow();
+      await expect.poll(members, patiently).toHaveLength(2);
     } finally {
       await probe.close();
     }
@@ -180,11 +185,12 @@ describe('a group', () => {
 describe('two nodes', () => {
   const { host, test, ended, preview, strike } = fleet('127.0.245', (of) => ({
     ha_mode: 'rbr',
-    nodes: '2',
-    storage_iplists: [0, 2].map(of),
+    nodes: '3', storage_iplists: [0, 2, 3].map(of),
   }));
 
   test('need force for a drain, and get a new replica while commits wait', async (tour) => {
+    const third = one((await tour.shard()).replicas.find(({ hostaddr }) => hostaddr !== host(0)));
+    await tour.change('delete_node', at(third));
     await expect(preview('drain_machine', 0)).rejects.toThrow('would stop');
     await tour.done('drain_machine', { hostaddr: host(0), force: '1', duration: '1' });
     await strike(0, 'SIGKILL');

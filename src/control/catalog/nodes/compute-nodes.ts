@@ -168,13 +168,18 @@ export class ComputeNodes {
     const node = await this.find(sql, id);
     if (node === undefined) return;
     await sql.execute('DELETE FROM comp_nodes WHERE id = ?', [id]);
-    await sql.execute('DELETE FROM kluster_all_ddl_progress WHERE comp_id = ?', [id]);
-    // The other compute nodes then end its transactions, and release their locks.
-    for (const table of ['kluster_all_members', 'kluster_all_lock_answers'])
-      await sql.execute(`DELETE FROM ${table} WHERE cluster_id = ? AND comp_id = ?`, [node.clusterId, id]);
-    await forgetLease(sql, node.clusterId, id);
+    await forgetMember(sql, node.clusterId, id);
     await topologyChanged(sql, node.clusterId);
   }
+}
+
+/** Deletes the rows that a compute node has written about itself. */
+export async function forgetMember(sql: Sql, cluster: ClusterId, id: ComputeNodeId): Promise<void> {
+  await sql.execute('DELETE FROM kluster_all_ddl_progress WHERE comp_id = ?', [id]);
+  // The other compute nodes then end its transactions, and release their locks.
+  for (const table of ['kluster_all_members', 'kluster_all_lock_answers'])
+    await sql.execute(`DELETE FROM ${table} WHERE cluster_id = ? AND comp_id = ?`, [cluster, id]);
+  await forgetLease(sql, cluster, id);
 }
 
 /** Releases the advisory locks of a compute node, and lets no listener wait for its commits. */
