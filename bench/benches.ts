@@ -22,6 +22,7 @@ export const benches: Readonly<Record<string, Bench>> = {
   idle: async (options) => (await import('./idle.ts')).benchIdle(options),
   import: async (options) => (await import('./import.ts')).benchImport(options),
   machine: async (options) => (await import('./machine.ts')).benchMachine(options),
+  maintenance: async (options) => (await import('./maintenance.ts')).benchMaintenance(options),
   metadata: async (options) => (await import('./metadata.ts')).benchMetadata(options),
   migrations: async (options) => (await import('./migrations.ts')).benchMigrations(options),
   move: async (options) => (await import('./move.ts')).benchMove(options),

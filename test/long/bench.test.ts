@@ -16,6 +16,13 @@ describe('npm run bench', { timeout: longestBenchMs }, () => {
     });
   });
 
+  it('maintenance: writers through HAProxy lose nothing in a reboot, a healing and the loss of a second machine', async () => {
+    expect(await benchFigures('maintenance')).toMatchObject({
+      bench: 'maintenance',
+      figures: { acknowledged: positive, lost: 0, whole: 3 },
+    });
+  });
+
   it('standby: measures the lag, the cost for the primary, a switch and a promotion', async () => {
     expect(await benchFigures('standby')).toMatchObject({
       bench: 'standby',

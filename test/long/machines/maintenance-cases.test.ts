@@ -185,7 +185,8 @@ describe('a group', () => {
 describe('two nodes', () => {
   const { host, test, ended, preview, strike } = fleet('127.0.245', (of) => ({
     ha_mode: 'rbr',
-    nodes: '3', storage_iplists: [0, 2, 3].map(of),
+    nodes: '3',
+    storage_iplists: [0, 2, 3].map(of),
   }));
 
   test('need force for a drain, and get a new replica while commits wait', async (tour) => {
