@@ -1,9 +1,9 @@
+import { readdir } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterJson, JobJson } from '../../../src/base/core/api/rest-types.ts';
 import type { JsonObject } from '../../../src/base/core/json.ts';
 import { nodesOf } from '../../../src/base/core/nodes-of.ts';
 import { CatalogProbe } from '../../support/catalog/catalog-probe.ts';
-import { askDoctor } from '../../support/healthy.ts';
 import { storagePath } from '../../support/scratch.ts';
 import { expectTransfers } from '../../support/standby/transfers.ts';
 import { at } from '../../support/tours/node-stages.ts';
@@ -52,7 +52,7 @@ const hostsOf = ({ shards }: ClusterJson): readonly string[] =>
   shards.flatMap(({ nodes }) => nodes.map(({ hostaddr }) => hostaddr)).toSorted();
 
 describe('three nodes with poolers', () => {
-  const { host, test, ended, preview, serversOn, strike } = fleet('127.0.241', (of) => ({
+  const { host, test, preview, serversOn, strike } = fleet('127.0.241', (of) => ({
     ha_mode: 'rbr',
     nodes: '3',
     install_pooler: '1',
@@ -89,6 +89,18 @@ describe('three nodes with poolers', () => {
     await tour.installation.startAgent(host(0));
     await tour.succeeded(id);
     expect((await serversOn(0)).map(({ status }) => status)).toEqual(['active', 'active', 'active']);
+  });
+
+  test('a server is not deleted while the successor that an earlier job has made is stopped', async (tour) => {
+    const before = (await tour.cluster()).comps.map(({ comp_id: id }) => id);
+    const paras = { hostaddr: host(0), to: [host(2)], partial: '1' };
+    const faults = { mode: 'fail:delete_comp:prepare:before', file: '' };
+    const { job } = await tour.installation.survive('replace_machine', paras, faults);
+    expect(job.error?.kind).toBe('machine_not_replaced');
+    const successor = one((await tour.cluster()).comps.find(({ comp_id: id }) => !before.includes(id)));
+    await tour.done('control_instance', { ...at(successor), control: 'stop' });
+    await expect(preview('replace_machine', 0)).rejects.toThrow(`its successor on ${host(2)} does not work`);
+    await tour.change('delete_comp', { comp_id: successor.comp_id });
   });
 
   test('the setting keeps what a request does not name', async (tour) => {
@@ -140,10 +152,20 @@ describe('three nodes with poolers', () => {
     );
     const onNode = (sql: string) => probe.onStorage(record, (session) => session.query(sql));
     try {
-      // On loopback addresses no cable can be pulled.
+      const { id, primary } = await tour.shard();
+      if (primary.hostaddr === host(0))
+        await tour.change('manual_switch', {
+          shard_id: id,
+          master_hostaddr: `${primary.hostaddr}:${primary.port}`,
+        });
       await tour.installation.killAgent(host(0));
-      expect((await ended('replace_machine', { hostaddr: host(0) })).error).toBeNull();
-      expect(nodesOf([await tour.cluster()]).map(({ hostaddr }) => hostaddr)).not.toContain(host(0));
+      const refusal = () => preview('replace_machine', 0).then(() => '', String);
+      await expect.poll(refusal, patiently).toContain('its agent does not answer');
+      // The same state as after a cable was pulled and put back, which loopback addresses do not allow.
+      await tour.change('delete_node', at(record));
+      await tour.change('delete_comp', {
+        comp_id: one((await tour.cluster()).comps.find(({ port }) => port === comp?.port)).comp_id,
+      });
       await onNode('START REPLICA');
       const receiver = async () => (await onNode('SHOW REPLICA STATUS'))[0]?.['Replica_IO_Running'];
       await expect.poll(receiver, patiently).toBe('No');
@@ -152,7 +174,6 @@ describe('three nodes with poolers', () => {
       expect(await tour.sql('SELECT id FROM later')).toEqual([{ id: 1 }]);
       const members = () => probe.rows('SELECT comp_id FROM kluster_all_members');
       expect(await members()).toHaveLength(3);
-      expect(await askDoctor(tour.client)).toMatchObject({ clean: true });
       await tour.installation.startAgent(host(0));
       await expect.poll(() => probe.rows('SELECT * FROM kluster_pending_removals'), patiently).toEqual([]);
       await expect(onNode('SELECT 1')).rejects.toThrow();
@@ -179,6 +200,9 @@ describe('a group', () => {
     await tour.done('replace_machine', { hostaddr: host(0) });
     expect(hostsOf(await tour.cluster())).toEqual([1, 2, 3].map(host));
     await tour.expectHealthy();
+    // It is no longer registered.
+    await tour.installation.startAgent(host(0));
+    await expect.poll(() => readdir(tour.installation.machine(host(0)).dataDirectory), patiently).toEqual([]);
   });
 });
 

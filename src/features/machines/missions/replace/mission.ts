@@ -6,13 +6,14 @@ import type { Catalog } from '../../../../control/catalog/catalog.ts';
 import type { Sql } from '../../../../control/catalog/database/sql.ts';
 import { defineMission } from '../../../../control/jobs/mission.ts';
 import { serial, type PlanNode, type Step } from '../../../../control/jobs/plan.ts';
-import type { Services } from '../../../../control/jobs/services.ts';
+import { isAway, type Services } from '../../../../control/jobs/services.ts';
 import { catalogStep } from '../../../../control/missions/catalog-step.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { restartRetry } from '../../../../control/missions/nodes/instances.ts';
 import { readAbsence, writeAbsence } from '../../catalog/absences.ts';
 import { someOf } from '../../core/some-of.ts';
 import { allOf, readFleet, requireMachine, serversOn } from '../../queries/fleet.ts';
+import { isDead } from '../../queries/signs-of-life.ts';
 import { admitMachine, inLanes } from '../steps.ts';
 import {
   defaultAtOnce,
@@ -67,6 +68,13 @@ async function prepareReplacement(context: Context, paras: ReplaceParas): Promis
   const { hostaddr } = paras;
   const fleet = await readFleet(services.catalog, signal);
   requireMachine(fleet.machines, hostaddr);
+  // Nobody could stop its deleted servers, and applications would go on reading old rows from them.
+  const servers = { hostaddr, ...serversOn(fleet, hostaddr) };
+  if (isAway(services.liveness, servers) && !(await isDead(services, servers, signal)))
+    throw new KlusterError(
+      'replacement_refused',
+      `the servers of ${hostaddr} work, but its agent does not answer: start the agent, or switch the machine off`,
+    );
   const survey = await surveyReplacement(context, fleet, paras);
   const isPartial = paras.partial === true || paras.while_dead === true;
   const isIdle = survey.servers.length === 0 && survey.manager === null;
