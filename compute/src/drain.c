@@ -23,8 +23,10 @@
 #include "utils/timestamp.h"
 
 #include "base/shared_memory.h"
+#include "base/wakeup.h"
 #include "definitions/log/ddl_failure.h"
 #include "definitions/log/ddl_shared.h"
+#include "definitions/sequences/sequence_block.h"
 #include "drain.h"
 #include "remote/connections/fence.h"
 #include "topology/topology.h"
@@ -67,6 +69,12 @@ static Stage
 stage(void)
 {
 	return (Stage) (uint32) pg_atomic_read_u64(order);
+}
+
+bool
+kluster_dismisses(void)
+{
+	return stage() == DISMISS;
 }
 
 /*
@@ -194,7 +202,11 @@ assign_stage(int value, void *extra)
 	}
 	/* This is a full memory barrier. */
 	(void) pg_atomic_exchange_u64(order, (uint64) MyProcPid << 32 | (uint64) value);
-	for (int slot = 0; value == DISMISS && slot < MaxBackends; slot++)
+	if (value != DISMISS)
+		return;
+	if (kluster_holds_values())
+		kluster_wake(KLUSTER_ON_LOCKERS);
+	for (int slot = 0; slot < MaxBackends; slot++)
 	{
 		pid_t pid = sessions[slot];
 
@@ -204,12 +216,13 @@ assign_stage(int value, void *extra)
 }
 
 static bool
-has_sessions(void)
+is_drained(void)
 {
 	for (int slot = 0; slot < MaxBackends; slot++)
 		if (sessions[slot] != 0)
-			return true;
-	return false;
+			return false;
+	/* Without the metadata server it can give nothing back. */
+	return !kluster_holds_values() || !kluster_knows_definitions();
 }
 
 static const char *
@@ -220,7 +233,7 @@ show_health(void)
 	if (!IsUnderPostmaster)
 		return "closed";
 	if (stage() != OFF)
-		return stage() == DISMISS && !has_sessions() ? "drained" : "draining";
+		return stage() == DISMISS && is_drained() ? "drained" : "draining";
 	topology = kluster_topology_if_set();
 	if (topology == NULL || topology->refuses == KLUSTER_NO_QUERIES)
 		return "closed";

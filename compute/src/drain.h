@@ -6,7 +6,8 @@
  *
  * - announce: kluster.health says `draining`, which load balancers learn from the agent. Everything works as before.
  * - dismiss: also refuses logins with 57P03, and ends each session with 57P01 when it is between two transactions. Nothing that its
- *   client has sent after the last ReadyForQuery has run. kluster.health says `drained` when no session is left.
+ *   client has sent after the last ReadyForQuery has run. kluster.health says `drained` when no session is left, and
+ *   the node has given back the values of sequences that it held.
  *
  * This concerns neither Kluster's own sessions nor those on the local socket. The clients of a pooler must stay connected during a
  * restart, so the manager deals with the pooler itself.
@@ -18,6 +19,8 @@
 
 /* After a successful login over TCP. `application`: the client's application_name, or NULL. */
 extern void kluster_admit_unless_drained(const char *user, const char *application);
+
+extern bool kluster_dismisses(void);
 
 /* Defines the parameters and requests shared memory; called once when the module is loaded. */
 extern void kluster_drain_init(void);

@@ -117,6 +117,7 @@ _PG_init(void)
 	kluster_key_expression_text = kluster_deparse_key;
 	kluster_settle_index_columns = kluster_change_index_columns;
 	kluster_after_log_round = kluster_schedule_statistics;
+	kluster_is_leaving = kluster_dismisses;
 	kluster_repeats_statement = kluster_replaying;
 	kluster_find_hidden_tables = kluster_hidden_tables;
 	kluster_row_lister = kluster_list_rows;

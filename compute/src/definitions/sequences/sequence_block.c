@@ -33,6 +33,8 @@
 /* In one round of the member worker, which has other work too. */
 #define MOST_RETURNS 16
 
+bool (*kluster_is_leaving)(void) = NULL;
+
 static HTAB *blocks = NULL;
 static LWLock *lock = NULL;
 
@@ -253,7 +255,8 @@ review_holds(List *recalled, int64 asked_at)
 			block->unrest = KLUSTER_CALM_RESERVATIONS;
 			ended = lcons(memcpy(palloc(sizeof(*block)), block, sizeof(*block)), ended);
 		}
-		else if (OidIsValid(block->file) && now < block->valid_until && now - block->used_at < IDLE_TIME)
+		else if (OidIsValid(block->file) && now < block->valid_until && now - block->used_at < IDLE_TIME &&
+				 !kluster_is_leaving())
 			block->valid_until = Max(block->valid_until, asked_at + KLUSTER_HOLD_TIME);
 		else if (list_length(ended) < MOST_RETURNS)
 			ended = lappend(ended, memcpy(palloc(sizeof(*block)), block, sizeof(*block)));

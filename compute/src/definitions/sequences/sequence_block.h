@@ -50,6 +50,9 @@ extern void kluster_forget_blocks(void);
 /* The same in all databases. */
 extern void kluster_forget_all_blocks(void);
 
+/* Will this compute node stop? Then it holds no values, because the others would have to wait for the end of the hold. */
+extern bool (*kluster_is_leaving)(void);
+
 /* Can another compute node recall values from this one? */
 extern bool kluster_holds_values(void);
 

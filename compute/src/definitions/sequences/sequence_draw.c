@@ -135,7 +135,7 @@ reserve(const KlusterSequence *sequence, int64 bulk)
 	KlusterReservation reservation = {sequence, sequence->cache + list_length(waiters), bulk};
 	KlusterValues own;
 
-	if (block.is_chosen || before.unrest == 0)
+	if (block.is_chosen || (before.unrest == 0 && !kluster_is_leaving()))
 	{
 		reservation.keeping = block.is_chosen ? KLUSTER_KEEPS_BLOCK : KLUSTER_KEEPS_HELD;
 		reservation.ahead = (block.is_chosen ? kluster_sequence_block : HELD_VALUES) - reservation.needed;
