@@ -16,7 +16,8 @@ export const controlInstanceParas = Type.Object({
   }),
   port: port({ description: 'Port of the instance.', codes, example: '57001' }),
   control: choice(['start', 'stop', 'restart'], {
-    description: 'A stopped node stays stopped until you start it. A primary first hands over to a replica.',
+    description:
+      'A stopped node stays stopped until you start it. A primary first hands over to a replica. A compute node first lets its transactions end; its pooler stops and starts with it.',
     codes,
     example: 'restart',
   }),
