@@ -21,7 +21,7 @@ export interface ExporterServerOptions {
 const retry = { firstDelayMs: 250, maximumDelayMs: 15_000 };
 const requestTimeoutMs = 10_000;
 /** HAProxy sends OPTIONS by default. */
-const healthMethods = ['GET', 'HEAD', 'OPTIONS'];
+const healthMethods = new Set(['GET', 'HEAD', 'OPTIONS']);
 
 /** The HTTP server for the metrics and the health check of one instance. It opens as soon as its port is free. */
 export class ExporterServer {
@@ -85,7 +85,7 @@ export class ExporterServer {
       const [path] = (request.url ?? '').split('?', 1);
       const { serves } = this.#options;
       // Needs no token, because it tells no more than an attempt to log in.
-      if (path === '/health' && serves !== undefined && healthMethods.includes(request.method ?? '')) {
+      if (path === '/health' && serves !== undefined && healthMethods.has(request.method ?? '')) {
         if (await serves()) reply(200, 'available\n');
         else reply(503, 'unavailable\n');
         return;
