@@ -65,6 +65,8 @@ static PQcommMethods methods;
 /* The last answer to the client was a ReadyForQuery outside of a transaction. */
 static volatile sig_atomic_t has_answered_all = false;
 
+static volatile sig_atomic_t is_dismissed = false;
+
 static Stage
 stage(void)
 {
@@ -77,6 +79,22 @@ kluster_dismisses(void)
 	return stage() == DISMISS;
 }
 
+static void
+dismiss(void)
+{
+	is_dismissed = true;
+	die(SIGTERM);
+}
+
+/* A shutdown ends sessions with the same code and text, but also in the middle of a statement. */
+void
+kluster_explain_dismissal(ErrorData *message)
+{
+	if (is_dismissed && message->sqlerrcode == ERRCODE_ADMIN_SHUTDOWN && message->detail == NULL)
+		message->detail =
+			MemoryContextStrdup(message->assoc_context, "The session has ended between two transactions.");
+}
+
 /*
  * PostgreSQL checks for interrupts between reading a message and running it. So a session that still reads the first message of a
  * transaction runs nothing of it.
@@ -85,7 +103,7 @@ static void
 end_if_idle(int signal_number)
 {
 	if (has_answered_all && pq_is_reading_msg() && stage() == DISMISS)
-		die(SIGTERM);
+		dismiss();
 }
 
 static void
@@ -97,7 +115,7 @@ end_after_answer(void)
 	/* libpq takes an error that comes before its next statement for a notice, and then reports only a lost connection. */
 	(void) WaitLatchOrSocket(NULL, WL_SOCKET_READABLE | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, MyProcPort->sock,
 							 NEXT_MESSAGE_WAIT, PG_WAIT_EXTENSION);
-	die(SIGTERM);
+	dismiss();
 }
 
 /* The end of a transaction is too early: its statement, its query string or its pipeline may go on, and is not confirmed yet. */

@@ -22,6 +22,9 @@ extern void kluster_admit_unless_drained(const char *user, const char *applicati
 
 extern bool kluster_dismisses(void);
 
+/* For each message that is logged, before the client gets it. */
+extern void kluster_explain_dismissal(ErrorData *message);
+
 /* Defines the parameters and requests shared memory; called once when the module is loaded. */
 extern void kluster_drain_init(void);
 

@@ -184,6 +184,7 @@ analyzed(ParseState *state, Query *query, JumbleState *jumble)
 static void
 log_message(ErrorData *message)
 {
+	kluster_explain_dismissal(message);
 	kluster_track_message(message);
 	if (other_log != NULL)
 		other_log(message);

@@ -152,6 +152,10 @@ export interface ProxyNode extends HostPort, AgentPlace {
   readonly status: NodeStatus;
 }
 
+/** Like `isInUse`, for any server. An `inactive` pooler was stopped with its compute node, and starts with it. */
+export const shouldRun = (server: StorageNode | ComputeNode | ProxyNode): boolean =>
+  'protocol' in server ? server.status === 'active' : isInUse(server);
+
 export type CpuLimitMode = 'quota' | 'share';
 export interface CpuLimit {
   /** Number of cores. `quota`: an upper limit; `share`: a weight that matters only on a busy machine. */

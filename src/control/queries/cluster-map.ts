@@ -4,6 +4,8 @@ import type { InstanceView } from '../../base/core/agent-protocol.ts';
 import { groupBy } from '../../base/core/group-by.ts';
 import {
   colonAddress,
+  isInUse,
+  shouldRun,
   type ComputeNode,
   type Machine,
   type ProxyNode,
@@ -186,7 +188,7 @@ export function nodeStatus(
   node: AnyNode,
 ): Pick<KnownNodeJson, 'status' | 'answers'> {
   const { liveness } = services;
-  return shownStatus(node.status, {
+  return shownStatus(isInUse(node) && !shouldRun(node) ? 'manual_stop' : node.status, {
     instance: liveness.isOnline(node.hostaddr) ? liveness.instance(node) : undefined,
     answers: answersManager(services, node),
   });

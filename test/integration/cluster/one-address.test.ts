@@ -1,8 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { Client, Pool, type Connection } from 'pg';
+import { Client, DatabaseError, Pool, type Connection } from 'pg';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { hasCode } from '../../../src/base/core/errors/has-code.ts';
 import { colonAddress, type HostPort } from '../../../src/base/core/model.ts';
 import { pause } from '../../../src/base/core/timing.ts';
 import { processTree, identityOf, sendSignal } from '../../../src/base/system/process-identity.ts';
@@ -207,10 +206,29 @@ it('a drain ends with its manager and with its job', async () => {
   await expect.poll(() => health(first), patience).toBe(503);
   await installation.client.cancel(job);
   expect((await installation.ended(job)).status).toBe('failed');
+  expect((await installation.client.cluster(id)).comps[0]?.status).toBe('active');
   await expect.poll(() => health(first), patience).toBe(200);
   await session.query('COMMIT');
   expect((await session.query('SELECT 1')).rowCount).toBe(1);
   await expect(session.query("SET kluster.drain = 'dismiss'")).rejects.toMatchObject({ code: '42501' });
+});
+
+it('a pooler takes no new transaction while its node waits for open ones, and is no trouble when it has stopped', async () => {
+  const pooler = poolers[0] ?? expect.fail('no pooler');
+  const [holder, other] = [await open(pooler), await open(pooler)];
+  await holder.query("BEGIN; INSERT INTO notes VALUES ('pooled')");
+  const job = await installation.submit('control_instance', order(first, 'stop'));
+  await expect
+    .poll(() => other.query('SELECT 1').then(() => '', String), patience)
+    .toMatch(/shutting down|not queryable|terminated/);
+  await holder.query('COMMIT');
+  expect(await installation.ended(job)).toMatchObject({ status: 'done', notes: [] });
+  expect(await installation.client.cluster(id)).toMatchObject({
+    troubles: [],
+    proxies: [{ status: 'manual_stop' }, { status: 'active' }],
+  });
+  await control(first, 'start');
+  expect(await column("SELECT what FROM notes WHERE what = 'pooled'")).toEqual(['pooled']);
 });
 
 it('a node that hangs fails its health check', async () => {
@@ -227,7 +245,7 @@ it('a node that hangs fails its health check', async () => {
 
 let lastId = 0;
 
-/** Writers that repeat a write only if they got no session, or 57P01. Any other error ends them. */
+/** Writers that repeat a write only if they got no session, or were dismissed. Any other error ends them. */
 function startWriters({ hostaddr, port }: HostPort) {
   const pool = new Pool({ host: hostaddr, port, ...account, max: 4 });
   pool.on('error', () => undefined);
@@ -242,7 +260,8 @@ function startWriters({ hostaddr, port }: HostPort) {
       return true;
     } catch (error) {
       client.release(true);
-      if (hasCode(error, '57P01')) return false;
+      if (error instanceof DatabaseError && error.detail?.includes('between two transactions') === true)
+        return false;
       throw error;
     }
   };

@@ -31,8 +31,8 @@ const longestHoldMs = 110_000;
 /** In ms; PAUSE takes effect at once, but answers only when all transactions have ended. */
 const pauseAnswerMs = 200;
 
-/** In ms; time for open transactions before the pooler ends. */
-const lastTransactionsMs = 5000;
+/** In ms; time for open transactions before the pooler ends. Those of a compute node that drains get as much. */
+const lastTransactionsMs = 33_000;
 const pollMs = 20;
 
 type Ask = (command: string) => Promise<readonly SqlRow[]>;

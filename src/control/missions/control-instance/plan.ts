@@ -66,9 +66,11 @@ async function setStatus(
 const startedStatus = ({ shardId: shard }: ControlInstancePrepared): NodeStatus =>
   shard === null ? 'inactive' : 'active';
 
-async function startNow(context: Context, target: ControlInstancePrepared): Promise<void> {
+async function startNow(context: Context, target: ControlInstancePrepared, isUndo = false): Promise<void> {
   await context.services.agents.of(target).start(instanceId(target.instanceId), { signal: context.signal });
-  const { kind, node } = await setStatus(context, target, startedStatus(target));
+  const found = await controlledAt(context.services, target, context.signal);
+  const isUntouched = isUndo && found.node.status === 'active';
+  const { kind, node } = isUntouched ? found : await setStatus(context, target, startedStatus(target));
   if (kind === 'compute') await resumePoolers(context, node.clusterId, node.id);
 }
 
@@ -133,7 +135,7 @@ function stop(target: ControlInstancePrepared): Step<Services> {
     run: (context) =>
       alone(context, target, () => drained(context, target, drainAndStop, () => stopNow(context, target))),
     async undo(context) {
-      await alone(context, target, () => startNow(context, target));
+      await alone(context, target, () => startNow(context, target, true));
     },
   };
 }

@@ -27,8 +27,11 @@ export interface DrainedNode extends RestartedNode {
 interface Drain {
   /** False: applications have no other compute node to go to, so this one serves them as long as possible. */
   readonly dismissesAtOnce: boolean;
-  /** Keeps the clients of the pooler from beginning transactions. Returns the result of `awaitOpen`. */
-  readonly closePoolers: (awaitOpen: () => Promise<number>) => Promise<number>;
+  /** Keeps the clients of the pooler from beginning transactions, at some time between the two waits or before them. */
+  readonly closePoolers: (
+    awaitLong: () => Promise<unknown>,
+    awaitLast: () => Promise<number>,
+  ) => Promise<number>;
   /** Stops or restarts the node. */
   readonly end: () => Promise<void>;
 }
@@ -46,9 +49,10 @@ export async function drainAndRestart(
   try {
     await drainAndEnd(context, node, {
       dismissesAtOnce: all.some(({ id, status }) => id !== node.nodeId && status === 'active'),
-      async closePoolers(awaitOpen) {
+      async closePoolers(awaitLong, awaitLast) {
+        await awaitLong();
         await holdClients(context, poolers, true);
-        return awaitOpen();
+        return awaitLast();
       },
       end: restart,
     });
@@ -66,9 +70,9 @@ export async function drainAndStop(
   const poolers = await poolersOf(context, node.clusterId, node.nodeId);
   await drainAndEnd(context, node, {
     dismissesAtOnce: true,
-    // At the same time, because a pooler that stops rolls back its last transactions, which could then not be counted.
-    async closePoolers(awaitOpen) {
-      const [left] = await Promise.all([awaitOpen(), stopPoolers(context, poolers)]);
+    // From the beginning, or a client could begin a long transaction just before the end. Its stop waits for open ones.
+    async closePoolers(awaitLong, awaitLast) {
+      const [left] = await Promise.all([awaitLong().then(awaitLast), stopPoolers(context, poolers)]);
       return left;
     },
     end: stop,
@@ -97,7 +101,8 @@ async function drainAndEnd(context: Context, node: DrainedNode, drain: Drain): P
     if (reached.end || signal.aborted || !(error instanceof EngineSqlError)) throw error;
     await context.note(`${colonAddress(node)} could not be drained: ${errorText(error)}`);
   }
-  await drain.closePoolers(() => Promise.resolve(0));
+  const none = (): Promise<number> => Promise.resolve(0);
+  await drain.closePoolers(none, none);
   await drain.end();
 }
 
@@ -106,12 +111,13 @@ async function letLeave(session: SqlSession, drain: Drain, signal: AbortSignal):
   if (drain.dismissesAtOnce && (await hasLoadBalancer(session)) && (await orderDrain(session, 'announce')))
     await sleep(noticeMs, signal);
   const begun = await serverTime(session);
-  await waitFor(longTransactionsMs, signal, async () => {
-    if (drain.dismissesAtOnce && !(await dismiss(session))) return false;
-    if ((await openTransactions(session, { olderThanMs: shortTransactionMs })) > 0) return false;
-    return (await openTransactions(session, { before: begun })) === 0;
-  });
-  return drain.closePoolers(() => lastTransactions(session, signal));
+  const awaitLong = (): Promise<boolean> =>
+    waitFor(longTransactionsMs, signal, async () => {
+      if (drain.dismissesAtOnce && !(await dismiss(session))) return false;
+      if ((await openTransactions(session, { olderThanMs: shortTransactionMs })) > 0) return false;
+      return (await openTransactions(session, { before: begun })) === 0;
+    });
+  return drain.closePoolers(awaitLong, () => lastTransactions(session, signal));
 }
 
 async function lastTransactions(session: SqlSession, signal: AbortSignal): Promise<number> {

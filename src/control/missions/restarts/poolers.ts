@@ -56,7 +56,14 @@ export async function resumePoolers(context: Context, cluster: ClusterId, comp: 
   const { database, proxies } = services.catalog;
   for (const pooler of await poolersOf(context, cluster, comp)) {
     if (pooler.status !== 'inactive') continue;
-    await services.agents.of(pooler).start(pooler.instanceId, { signal });
+    try {
+      await services.agents.of(pooler).start(pooler.instanceId, { signal });
+    } catch (error) {
+      if (!(error instanceof KlusterError) || error.kind === 'agent_unreachable' || signal.aborted)
+        throw error;
+      // The compute node serves without it. Recorded as active, it raises an alarm.
+      await context.note(`the pooler ${colonAddress(pooler)} could not start: ${errorText(error)}`);
+    }
     await database.write((sql) => proxies.setStatus(sql, pooler, 'active'), signal);
   }
 }

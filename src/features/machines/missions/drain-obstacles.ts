@@ -1,5 +1,5 @@
 import { eachAtOnce } from '../../../base/core/worker-pool.ts';
-import { colonAddress, isInUse } from '../../../base/core/model.ts';
+import { colonAddress, shouldRun } from '../../../base/core/model.ts';
 import type { Context } from '../../../control/missions/clusters/orders.ts';
 import type { JsonObject } from '../../../base/core/json.ts';
 import { groupBy } from '../../../base/core/group-by.ts';
@@ -32,7 +32,7 @@ export async function drainObstacles(context: Context, fleet: Fleet, address: st
   const stays = (one: { readonly hostaddr: string }): boolean => !isThere(one) && !drained.has(one.hostaddr);
 
   const shards = new Map<number, string>();
-  const affected = fleet.shards.filter(({ nodes }) => nodes.some((node) => isThere(node) && isInUse(node)));
+  const affected = fleet.shards.filter(({ nodes }) => nodes.some((node) => isThere(node) && shouldRun(node)));
   await eachAtOnce(affected, shardsAtOnce, async (one) => {
     const now = await readShard(services, one.shard.id, signal);
     const staying = now.nodes.filter(stays);
@@ -44,7 +44,7 @@ export async function drainObstacles(context: Context, fleet: Fleet, address: st
     stays(server) && server.status === 'active' && !isAway(services.liveness, server);
   const unserved = fleet.trees.flatMap(({ cluster, comps, proxies }) =>
     [['compute node', comps] as const, ...groupBy(proxies, ({ kind }) => kind)]
-      .filter(([, all]) => all.some((one) => isThere(one) && isInUse(one)) && !all.some(serves))
+      .filter(([, all]) => all.some((one) => isThere(one) && shouldRun(one)) && !all.some(serves))
       .map(([kind]) => `${clusterName(cluster)} would have no ${kind}`),
   );
 

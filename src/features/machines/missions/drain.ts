@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { metadataShardId } from '../../../base/core/ids.ts';
-import { colonAddress, isInUse } from '../../../base/core/model.ts';
+import { colonAddress, shouldRun } from '../../../base/core/model.ts';
 import { flag, integer } from '../../../base/core/parameters/fields.ts';
 import { stalledMs } from '../../../base/core/progress.ts';
 import { defineMission } from '../../../control/jobs/mission.ts';
@@ -100,7 +100,7 @@ async function prepareDrain(
   const { storage, comps, proxies } = serversOn(fleet, address);
   const former = await catalog.database.read((sql) => readAbsence(sql, address), signal);
   // A drained machine may be down, and get more time.
-  if (former?.reason !== 'drained' && [...storage, ...comps, ...proxies].some(isInUse))
+  if (former?.reason !== 'drained' && [...storage, ...comps, ...proxies].some(shouldRun))
     await services.agents.of(machine).about({ signal });
   const work = force ? [] : await unfinishedWork(context, fleet, address);
   if (work.length > 0)
@@ -111,13 +111,13 @@ async function prepareDrain(
   for (const outage of outages) await context.note(outage);
   // The job itself needs the metadata.
   const stopped = storage.filter(
-    (node) => isInUse(node) && !(node.shardId === metadataShardId && shards.has(metadataShardId)),
+    (node) => shouldRun(node) && !(node.shardId === metadataShardId && shards.has(metadataShardId)),
   );
   return {
     former,
     handsOver: hasOtherLeader,
     moves: primaryMoves(services.liveness, fleet, (one) => primaryOf(one)?.hostaddr === address, address),
-    compute: [...comps, ...proxies].filter(isInUse).map((server) => machineServerOf(server)),
+    compute: [...comps, ...proxies].filter(shouldRun).map((server) => machineServerOf(server)),
     storage: stopped
       .toSorted((one, other) => Number(one.memberState === 'source') - Number(other.memberState === 'source'))
       .map((node) => machineServerOf(node)),
@@ -219,7 +219,7 @@ function checkStep(address: string): Step<Services> {
     retry: { ...restartRetry, isPassing: () => true },
     async run(context) {
       const fleet = await readFleet(context.services.catalog, context.signal);
-      const running = allOf(serversOn(fleet, address)).filter(isInUse);
+      const running = allOf(serversOn(fleet, address)).filter(shouldRun);
       const reasons = [
         ...running.map((server) => `${colonAddress(server)} was started meanwhile`),
         ...(await unfinishedWork(context, fleet, address)),
