@@ -1,6 +1,7 @@
 import type { Feature } from '../control/cli/feature.ts';
 import { activityFeature } from '../features/activity/feature.ts';
 import { backupsFeature } from '../features/backups/feature.ts';
+import { fleetFileFeature } from '../features/fleet-file/feature.ts';
 import { importsFeature } from '../features/imports/feature.ts';
 import { indexesFeature } from '../features/indexes/feature.ts';
 import { machinesFeature } from '../features/machines/feature.ts';
@@ -18,4 +19,5 @@ export const features: readonly Feature[] = [
   standbyFeature,
   activityFeature,
   machinesFeature,
+  fleetFileFeature,
 ];

@@ -9,7 +9,7 @@ export interface Parameter extends Form {
   readonly required: boolean;
   readonly secret: boolean;
   readonly input:
-    | { readonly kind: 'text' | 'flag' | 'list' | 'json' }
+    | { readonly kind: 'text' | 'flag' | 'list' | 'json' | 'document' }
     | { readonly kind: 'number'; readonly minimum?: number; readonly maximum?: number }
     /** An object that exists. `metadata`, `all`: the cluster may also be that of the metadata, or all of them. */
     | { readonly kind: 'reference'; readonly to: IdKind; readonly metadata: boolean; readonly all: boolean }
@@ -41,6 +41,7 @@ function inputOf(name: string, schema: Members): Parameter['input'] {
     return { kind: 'reference', to, all, metadata: all || schema['minimum'] === -1 };
   // Browsers allow only digits in a field for numbers, but these may be a name or have a unit.
   if (to !== undefined || 'unit' in marks) return { kind: 'text' };
+  if (marks['form'] === 'document') return { kind: 'document' };
   const words = list(schema['enum']).map(String);
   if (words.length > 0) return { kind: 'choice', words };
   switch (schema['type']) {

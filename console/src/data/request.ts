@@ -9,7 +9,7 @@ type Paras = Readonly<Record<string, Json>>;
 export function parasOf({ parameters }: JobType, values: Values): Paras {
   return Object.fromEntries(
     parameters.flatMap(({ name, input, secret }): readonly (readonly [string, Json])[] => {
-      const value = (secret ? values[name] : values[name]?.trim()) ?? '';
+      const value = (secret || input.kind === 'document' ? values[name] : values[name]?.trim()) ?? '';
       if (value === '') return [];
       return [[name, input.kind === 'json' ? jsonOr(value) : value]];
     }),
@@ -29,12 +29,12 @@ const asText = (value: Json): string => (typeof value === 'string' ? value : JSO
 
 const flagOf = (name: string): string => `--${name.replaceAll('_', '-').toLowerCase()}`;
 
-/** The same request as a command line. Secrets are read from files there. */
+/** The same request as a command line. Secrets and documents are read from files there. */
 export function commandLine({ name, parameters }: JobType, paras: Paras): string {
   const flags = parameters.flatMap((parameter) => {
     const value = paras[parameter.name];
     if (value === undefined) return [];
-    return parameter.secret
+    return parameter.secret || parameter.input.kind === 'document'
       ? [`${flagOf(parameter.name)}-file`, 'FILE']
       : [flagOf(parameter.name), shellWord(asText(value))];
   });
@@ -42,7 +42,11 @@ export function commandLine({ name, parameters }: JobType, paras: Paras): string
 }
 
 export function curlLine({ name, parameters }: JobType, paras: Paras): string {
-  const secrets = new Set(parameters.filter(({ secret }) => secret).map((parameter) => parameter.name));
+  const secrets = new Set(
+    parameters
+      .filter(({ secret, input }) => secret || input.kind === 'document')
+      .map((parameter) => parameter.name),
+  );
   const shown = Object.fromEntries(
     Object.entries(paras).map(([key, value]) => [key, secrets.has(key) ? '…' : value]),
   );

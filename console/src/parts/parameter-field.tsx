@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { parameterHelp, parameterTitle } from '../../../src/base/core/titles/plain-words.ts';
 import { idKindOf } from '../../../src/base/core/parameters/references.ts';
+import { savedText } from '../../../src/base/core/saved-text.ts';
 import type { Parameter } from '../data/job-types.ts';
 import { topologyQuery } from '../data/queries.ts';
 import { useSettings, useWords } from '../data/settings.tsx';
@@ -131,6 +132,8 @@ function Input({
       );
     case 'json':
       return <textarea {...common} rows={3} onChange={(event) => onChange(event.target.value)} />;
+    case 'document':
+      return <DocumentInput {...common} onChange={onChange} />;
     case 'list':
     case 'text':
       return (
@@ -144,6 +147,30 @@ function Input({
         />
       );
   }
+}
+
+/** A text with many lines, typed or taken from a file. */
+function DocumentInput({ onChange, ...common }: Pick<ChoiceProps, 'value' | 'required' | 'onChange'>) {
+  const words = useWords();
+  const load = async (file: File | undefined): Promise<void> => {
+    if (file !== undefined) onChange(savedText(new Uint8Array(await file.arrayBuffer())));
+  };
+  return (
+    <>
+      <textarea
+        {...common}
+        rows={common.required ? 16 : 4}
+        wrap="off"
+        spellCheck={false}
+        onChange={(event) => onChange(event.target.value)}
+      />
+      <input
+        type="file"
+        aria-label={words.order.fromFile}
+        onChange={(event) => void load(event.target.files?.[0])}
+      />
+    </>
+  );
 }
 
 interface ChoiceProps {

@@ -97,7 +97,6 @@ function Restore({ cluster, begin, end, definitions }: RestoreProps) {
   const moment = chosen ?? end;
   const [lost, setLost] = useState<Definition | null>(null);
   const within = definitions.filter((one) => momentBefore(one) >= begin && momentBefore(one) <= end);
-  const source = { src_cluster_id: String(cluster) };
   const time = restoreTime(moment);
   const table = lost === null ? null : tableName(lost);
   return (
@@ -119,20 +118,13 @@ function Restore({ cluster, begin, end, definitions }: RestoreProps) {
       />
       <Moments begin={begin} end={end} moment={moment} />
       <div className="buttons">
-        <Link
-          className="button primary"
-          to="/do/$type"
-          params={{ type: 'cluster_restore' }}
-          search={{ ...source, restore_time: time }}
-        >
-          {words.backups.wholeCluster}
-        </Link>
+        <WholeCluster cluster={cluster} time={time} />
         <Link
           className="button"
           to="/do/$type"
           params={{ type: 'logical_restore' }}
           search={{
-            ...source,
+            src_cluster_id: String(cluster),
             dst_cluster_id: String(cluster),
             db_table: table ?? '',
             restore_time: time,
@@ -164,6 +156,31 @@ function Restore({ cluster, begin, end, definitions }: RestoreProps) {
         </>
       )}
     </section>
+  );
+}
+
+/** Into a new cluster, or into an empty one. */
+function WholeCluster({ cluster, time }: { readonly cluster: number; readonly time: string }) {
+  const words = useWords();
+  return (
+    <>
+      <Link
+        className="button primary"
+        to="/do/$type"
+        params={{ type: 'clone_cluster' }}
+        search={{ cluster_id: String(cluster), restore_time: time }}
+      >
+        {words.backups.newCluster}
+      </Link>
+      <Link
+        className="button"
+        to="/do/$type"
+        params={{ type: 'cluster_restore' }}
+        search={{ src_cluster_id: String(cluster), restore_time: time }}
+      >
+        {words.backups.wholeCluster}
+      </Link>
+    </>
   );
 }
 

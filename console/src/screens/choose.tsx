@@ -17,7 +17,7 @@ function groupOf({ name, kind }: JobType): Group {
   if (/backup|coldback|restore|table|partition|expand|move|cutover|indexes|import/.test(name))
     return 'backup';
   if (/node|instance|switch|variable|comp$|comps$|degrade/.test(name)) return 'node';
-  return /cluster|shard/.test(name) ? 'cluster' : 'other';
+  return /cluster|shard|fleet/.test(name) ? 'cluster' : 'other';
 }
 
 /** All job types of this manager. */

@@ -27,6 +27,7 @@ export function ClusterActions({ cluster }: { readonly cluster: ClusterMapJson }
       paras: { cluster_id, shard_id: String(one.shard_id), nodes: '1' },
     })),
     { type: 'manual_backup_cluster', title: actions.manual_backup_cluster, paras: { cluster_id } },
+    { type: 'clone_cluster', title: actions.clone_cluster, paras: { cluster_id } },
     { type: 'resize_cluster', title: actions.resize_cluster, paras: { cluster_id }, needsInput: true },
     { type: 'update_cluster', title: actions.update_cluster, paras: { cluster_id }, needsInput: true },
     cluster.shards.some(({ failover_suspended_until: until }) => until !== null)

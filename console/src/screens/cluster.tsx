@@ -15,13 +15,13 @@ import { Loading, Notice, Problem } from '../parts/notices.tsx';
 import { Time } from '../parts/time.tsx';
 import { ClusterActions } from './cluster-actions.tsx';
 import { Connect } from './connect.tsx';
-import { NodePanel } from './node-panel.tsx';
 import { TimeBar } from './time-bar.tsx';
 
 const ClusterHistory = lazy(async () => ({
   default: (await import('./cluster-history.tsx')).ClusterHistory,
 }));
 const ClusterJobs = lazy(async () => ({ default: (await import('./cluster-jobs.tsx')).ClusterJobs }));
+const NodePanel = lazy(async () => ({ default: (await import('./node-panel.tsx')).NodePanel }));
 const Failovers = lazy(async () => ({ default: (await import('./failovers.tsx')).Failovers }));
 const Backups = lazy(async () => ({ default: (await import('./backups.tsx')).Backups }));
 const Imports = lazy(async () => ({ default: (await import('./import/imports.tsx')).Imports }));
@@ -202,7 +202,9 @@ function MapWithPanel({ cluster }: { readonly cluster: ClusterMapJson }) {
       {at === undefined ? (
         <div className="map-and-panel">
           <LiveMap cluster={cluster} chosen={node} onChoose={choose} />
-          <NodePanel cluster={cluster} chosen={node} />
+          <Suspense fallback={<Loading />}>
+            <NodePanel cluster={cluster} chosen={node} />
+          </Suspense>
           <Suspense fallback={<Loading />}>
             <Figures
               cluster={cluster}

@@ -212,10 +212,19 @@ function Starting({ type, values, isPossible, isPending }: StartingProps) {
 
 function Answer({ answer }: { readonly answer: AnswerJson }) {
   const words = useWords();
+  // JSON would show a file as one line.
+  const members = Object.entries(answer.attachment ?? {});
+  const files = members.flatMap(([name, value]) =>
+    typeof value === 'string' && value.includes('\n') ? [{ name, value }] : [],
+  );
+  const others = members.filter(([name]) => files.every((file) => file.name !== name));
   return (
     <Notice tone="good">
       <strong>{words.order.done}</strong>
-      {answer.attachment !== null && <pre>{JSON.stringify(answer.attachment, null, 2)}</pre>}
+      {files.map(({ name, value }) => (
+        <CopyLine key={name} text={value} />
+      ))}
+      {answer.attachment !== null && <pre>{JSON.stringify(Object.fromEntries(others), null, 2)}</pre>}
     </Notice>
   );
 }

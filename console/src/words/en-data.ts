@@ -11,6 +11,7 @@ export const enData = {
     earliest: 'Earliest',
     latest: 'Latest',
     broken: 'This cluster cannot be restored to the present',
+    newCluster: 'Make a new cluster of this moment',
     wholeCluster: 'Restore all data into another cluster',
     tables: 'Restore some tables',
     oneTable: (table: string) => `Restore ${table}`,

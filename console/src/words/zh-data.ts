@@ -13,6 +13,7 @@ export const zhData: typeof enData = {
     earliest: '最早',
     latest: '最晚',
     broken: '此集群不能恢复到当前状态',
+    newCluster: '用这一时刻的数据创建新集群',
     wholeCluster: '把全部数据恢复到另一个集群',
     tables: '恢复部分表',
     oneTable: (table) => `恢复 ${table}`,

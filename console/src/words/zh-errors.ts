@@ -202,6 +202,11 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
   ],
   copied_table_busy: ['表上的事务没有结束，无法停止写入。', '结束消息中列出的会话，或在较空闲时重新发送。'],
   operation_not_found: ['代理没有此键的操作。', '它已被删除或早已结束：重新开始。'],
+  fleet_changed: ['预览该文件之后，集群发生了变化。', '重新应用该文件，并检查新的差异。'],
+  variables_unreadable: [
+    '只有集群的服务器知道其参数，而它们没有应答。',
+    '启动或修复消息中提到的服务器（kluster status），然后重新导出。',
+  ],
   nick_name_exists: ['另一个集群已使用此别名。', '选择其他集群没有使用的别名。'],
   leader_not_moved: [
     '不能按要求让该管理器成为领导者；一切保持不变。',

@@ -27,6 +27,8 @@ export interface ServerSizes {
 export interface ServerSettings {
   /** Why clients must not give the setting this value; undefined if they may. */
   whyRefused(name: string, value: string): string | undefined;
+  /** Why clients must not change the setting at all. */
+  whyManaged(name: string): string | undefined;
   /** One sentence for each value that would be refused, and that the server has now or from its next start. */
   harmful(session: SqlSession): Promise<readonly string[]>;
   /** Undefined if the server has no such setting. */
@@ -46,6 +48,17 @@ export interface ServerSettings {
   /** The data that `restore` needs to undo a change. */
   former(session: SqlSession, name: string): Promise<FormerValue>;
   restore(session: SqlSession, name: string, former: FormerValue): Promise<void>;
+  /** The values that clients have set. */
+  chosen(session: SqlSession): Promise<ReadonlyMap<string, string>>;
+  /**
+   * A text that is equal for all ways to write a value. It changes nothing on the server, but may spoil the session.
+   * @throws KlusterError variable_write if the server has no such setting, or would refuse the value
+   */
+  meaning(session: SqlSession, name: string, value: string): Promise<string>;
+  /** Removes the value that a client has set. */
+  reset(session: SqlSession, name: string): Promise<void>;
+  /** Whether `reset` takes effect only after a restart, although a change needs none. */
+  resetsAtStart(name: string): boolean;
 }
 
 /**

@@ -21,11 +21,22 @@ export function vaultAddress(request: StorageRequest & { readonly stype: Storage
   return kind.addressOf(request);
 }
 
-/** The address without credentials. */
-export function publicAddress(address: VaultAddress): PublicAddress {
+/** What the kind of the address answers. */
+function ofItsKind<Answer>(
+  address: VaultAddress,
+  ask: (kind: (typeof storageKinds)[number]) => Answer | undefined,
+): Answer {
   for (const kind of storageKinds) {
-    const found = kind.publicAddress(address);
+    const found = ask(kind);
     if (found !== undefined) return found;
   }
   throw new TypeError(`no kind of storage has addresses of the kind ${address.kind}`);
 }
+
+/** The address without credentials. */
+export const publicAddress = (address: VaultAddress): PublicAddress =>
+  ofItsKind(address, (kind) => kind.publicAddress(address));
+
+/** A request that gives this address, with its credentials. */
+export const storageRequest = (address: VaultAddress): Omit<StorageRequest, 'stype'> =>
+  ofItsKind(address, (kind) => kind.requestOf(address));

@@ -19,6 +19,8 @@ interface Definition<Schema extends TSchema, StorageType extends string> {
   readonly schema: Schema;
   /** @throws KlusterError invalid_parameters naming every missing field */
   readonly addressOf: (request: StorageRequest) => Static<Schema>;
+  /** The reverse of `addressOf`, with the credentials. */
+  readonly requestOf: (address: Static<Schema>) => Omit<StorageRequest, 'stype'>;
   readonly publicAddress: (address: Static<Schema>) => PublicAddress;
   /** Loads the library of this kind of storage. Does not connect yet. */
   readonly open: (address: Static<Schema>) => Promise<Vault>;
@@ -29,6 +31,8 @@ export interface StorageKind<Schema extends TSchema, StorageType extends string>
   Definition<Schema, StorageType>,
   'storageTypes' | 'meaning' | 'schema' | 'addressOf'
 > {
+  /** Undefined if the address belongs to another kind. */
+  requestOf(address: unknown): Omit<StorageRequest, 'stype'> | undefined;
   /** Undefined if the address belongs to another kind. */
   publicAddress(address: unknown): PublicAddress | undefined;
   /** Undefined if the address belongs to another kind. */
@@ -41,6 +45,7 @@ export function defineStorageKind<Schema extends TSchema, const StorageType exte
   const { schema } = kind;
   return {
     ...kind,
+    requestOf: (address) => (Check(schema, address) ? kind.requestOf(address) : undefined),
     publicAddress: (address) => (Check(schema, address) ? kind.publicAddress(address) : undefined),
     open: (address) => (Check(schema, address) ? kind.open(address) : undefined),
   };

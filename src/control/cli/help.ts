@@ -15,7 +15,7 @@ const groups: Readonly<Record<string, string>> = {
     'manual-switch failover-drill rebuild-node rebuild-comp control-instance set-noswitch list-noswitch del-noswitch accept-lost-writes',
   'Import and standby': '',
   Settings:
-    'set-cluster-variable set-variable get-variable set-ro-weight update-shard-degrade-conf update-instance-cgroup rename-cluster',
+    'set-cluster-variable reset-cluster-variable set-variable get-variable set-ro-weight update-shard-degrade-conf update-instance-cgroup rename-cluster',
   Machines: 'machine create-machine update-machine set-machine delete-machine raft-mission',
   Security: 'token audit certificate',
   'Install and update':

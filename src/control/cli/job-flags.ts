@@ -45,6 +45,13 @@ function isSecret(schema: object): boolean {
   return isJsonObject(metadata) && metadata['secret'] === true;
 }
 
+function isDocument(schema: object): boolean {
+  const metadata = property(schema, metadataKeyword);
+  return isJsonObject(metadata) && metadata['form'] === 'document';
+}
+
+const takesFile = (schema: object): boolean => isSecret(schema) || isDocument(schema);
+
 /** The placeholder for the value of a flag in the help. */
 function placeholder(schema: object): string {
   if (property(schema, 'enum') !== undefined) return '<word>';
@@ -75,7 +82,7 @@ function description(schema: object, required: boolean): string {
   const notes = [
     ...(isUnit(unit) ? [unitExamples(unit)] : []),
     ...(placeholder(schema) === '<list>' ? ['separated by commas'] : []),
-    ...(isSecret(schema) ? ['a file with the value; - for standard input'] : []),
+    ...(takesFile(schema) ? ['a file with the value; - for standard input'] : []),
     ...(required ? ['required'] : []),
   ];
   const base = typeof summary === 'string' ? summary : '';
@@ -95,7 +102,7 @@ type ShortFlags = Readonly<Record<string, string>>;
 export function addJobFlags(command: Command, job: JobCommand, shortFlags: ShortFlags = {}): void {
   const required = new Set(job.paras.required);
   for (const [parameter, schema] of parametersOf(job)) {
-    const flags = isSecret(schema)
+    const flags = takesFile(schema)
       ? `--${flagName(parameter)}-file <file>`
       : `--${flagName(parameter)} ${idKindOf(parameter) === undefined ? placeholder(schema) : '<id or name>'}`;
     const short = shortFlags[parameter];
@@ -137,12 +144,13 @@ export async function parasFromFlags(
 ): Promise<JsonObject> {
   const given: Record<string, Json> = {};
   for (const [parameter, schema] of parametersOf(job)) {
-    const long = `--${flagName(parameter)}${isSecret(schema) ? '-file' : ''}`;
+    const long = `--${flagName(parameter)}${takesFile(schema) ? '-file' : ''}`;
     const option = command.options.find((candidate) => candidate.long === long);
     const value: unknown = option === undefined ? undefined : command.getOptionValue(option.attributeName());
     if (value === undefined) continue;
+    const read = isDocument(schema) ? documentIn : secretIn;
     given[parameter] =
-      isSecret(schema) && typeof value === 'string' ? await secretIn(long, value) : (value as Json);
+      takesFile(schema) && typeof value === 'string' ? await read(long, value) : (value as Json);
   }
   const result = parseParameters(job.paras, withAnyIds(job.paras, given));
   if (!result.ok) {
@@ -152,8 +160,8 @@ export async function parasFromFlags(
   return given;
 }
 
-/** Passwords have one line; keys and certificates in PEM format have several, and may follow a text (RFC 7468). */
-async function secretIn(flag: string, path: string): Promise<string> {
+/** The text of the file that a flag names. */
+export async function documentIn(flag: string, path: string): Promise<string> {
   const bytes = await (path === '-' ? buffer(process.stdin) : readFile(path)).catch((error: unknown) => {
     // The error names the path, and people give the secret itself in its place.
     const reason =
@@ -165,7 +173,12 @@ async function secretIn(flag: string, path: string): Promise<string> {
       `${flag} must name a file with the value, or be - for the standard input (${reason})`,
     );
   });
-  const content = savedText(bytes);
+  return savedText(bytes);
+}
+
+/** Passwords have one line; keys and certificates in PEM format have several, and may follow a text (RFC 7468). */
+async function secretIn(flag: string, path: string): Promise<string> {
+  const content = await documentIn(flag, path);
   return /^-----BEGIN /m.test(content) ? content : (invitationIn(content) ?? content.split('\n')[0] ?? '');
 }
 

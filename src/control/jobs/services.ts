@@ -8,7 +8,7 @@ import type { InstanceId, JobId, ShardId, StorageNodeId } from '../../base/core/
 import type { JsonObject } from '../../base/core/json.ts';
 import type { AgentPlace, HostPort, StorageNode } from '../../base/core/model.ts';
 import type { Carrier } from '../../base/core/pairs/peer.ts';
-import type { JobSubmission } from './directory.ts';
+import type { JobPreview, JobSubmission } from './directory.ts';
 import type { Leftovers } from './leftovers.ts';
 import type { JobView } from './mission.ts';
 
@@ -144,6 +144,8 @@ export interface ManagersAuthority {
  */
 export interface JobRunner {
   submit(submission: JobSubmission): Promise<JobId>;
+  preview(submission: Pick<JobSubmission, 'jobType' | 'paras'>): Promise<JobPreview>;
+  get(id: JobId): Promise<JobView | undefined>;
   waitFor(id: JobId, signal: AbortSignal): Promise<JobView>;
   waitForChild(id: JobId, parent: JobId | null, signal: AbortSignal): Promise<JobView>;
   cancel(id: JobId): Promise<void>;
@@ -152,6 +154,8 @@ export interface JobRunner {
 /** For services that are made before the engine that uses them. */
 export const lateRunner = (engine: () => JobRunner): JobRunner => ({
   submit: (submission) => engine().submit(submission),
+  preview: (submission) => engine().preview(submission),
+  get: (id) => engine().get(id),
   waitFor: (id, signal) => engine().waitFor(id, signal),
   waitForChild: (id, parent, signal) => engine().waitForChild(id, parent, signal),
   cancel: (id) => engine().cancel(id),

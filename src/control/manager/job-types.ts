@@ -27,7 +27,7 @@ import { rebuildNode } from '../missions/rebuild-node/mission.ts';
 import type { RebuildNodeSteps } from '../missions/rebuild-node/plan.ts';
 import { renameCluster } from '../missions/rename-cluster.ts';
 import { resizeCluster } from '../missions/resize-cluster/mission.ts';
-import { setClusterVariable } from '../missions/set-cluster-variable/mission.ts';
+import { resetClusterVariable, setClusterVariable } from '../missions/set-cluster-variable/mission.ts';
 import { setMachine } from '../missions/set-machine.ts';
 import { setPoolers } from '../missions/set-poolers.ts';
 import { setRoWeight } from '../missions/set-ro-weight.ts';
@@ -58,6 +58,7 @@ const ownMissions = (steps: FeatureSteps): readonly AnyMission<Services>[] => [
   failoverDrill,
   rebuildNode(steps),
   setClusterVariable,
+  resetClusterVariable,
   resizeCluster,
   updateCluster,
   addShards(steps),

@@ -1,4 +1,5 @@
 import { findIdempotentJob } from '../catalog/jobs.ts';
+import { whileWatching } from '../../base/core/abort.ts';
 import { fromReport, KlusterError } from '../../base/core/errors/kluster-error.ts';
 import type { JobId } from '../../base/core/ids.ts';
 import type { Json, JsonObject } from '../../base/core/json.ts';
@@ -15,7 +16,8 @@ export interface ChildJob {
   readonly weight?: number;
   readonly deadlineMs: number;
   readonly jobType: string;
-  readonly paras: (context: Context) => JsonObject;
+  /** Not called again once the job exists, so it may read what the job changes. */
+  readonly paras: (context: Context) => JsonObject | Promise<JsonObject>;
   /** Computes the output of the step from the finished job; default null. */
   readonly result?: (job: JobView) => Json;
   /** What the user must learn of the finished job, which consoles hide. */
@@ -32,7 +34,11 @@ export function childJob({ jobType, paras, result, notes, undo, ...step }: Child
     // The other job has its own retries.
     retry: { attempts: 1, firstDelayMs: 0, maximumDelayMs: 0 },
     async run(context) {
-      const job = await runJob(context, jobType, paras(context));
+      const [earlier] = await submitted(context, { jobType });
+      const job = await showingProgress(
+        context,
+        earlier ?? (await submitJob(context, jobType, await paras(context))),
+      );
       for (const note of notes?.(job) ?? []) await context.note(note);
       return result?.(job) ?? null;
     },
@@ -105,6 +111,22 @@ export async function runJobIfNeeded(
   const paras = await decide();
   if (paras === null) return null;
   return succeeded(context, await submit(context, atTry(context, child, earlier.length + 1), paras));
+}
+
+/** In ms, between looks at the progress of the other job. */
+const lookMs = 1000;
+
+function showingProgress(context: Context, id: JobId): Promise<JobView> {
+  const look = async (): Promise<void> => {
+    const { progress = 0, steps = [] } = (await context.services.jobs.get(id)) ?? {};
+    const title = steps.find(({ state }) => state === 'running')?.title ?? 'waiting';
+    context.work({
+      doing: `job ${String(id)}, ${progress.toFixed(0)} %: ${title}`,
+      done: progress,
+      total: 0,
+    });
+  };
+  return whileWatching({ signal: context.signal, everyMs: lookMs, look }, () => succeeded(context, id));
 }
 
 async function succeeded(context: Context, id: JobId): Promise<JobView> {

@@ -15,6 +15,8 @@ import { tryBackup } from './missions/backup/try.ts';
 import { updateBackupEncrypt } from './missions/backup/update-encryption.ts';
 import { updateColdbackPeriod } from './missions/backup/update-period.ts';
 import { updateBackupRetention } from './missions/backup/update-retention.ts';
+import { cloneCluster } from './missions/clone/mission.ts';
+import { backupCluster, restoreNewCluster } from './missions/clone/old-forms.ts';
 import { logicalBackup } from './missions/logical/logical-backup.ts';
 import { logicalRestore } from './missions/logical/logical-restore.ts';
 import { clusterRestore } from './missions/restore/mission.ts';
@@ -34,9 +36,12 @@ export const backupsFeature: Feature = {
     updateBackupEncrypt,
     importBackups,
     tryBackup,
+    cloneCluster,
     clusterRestore,
     logicalBackup,
     logicalRestore,
+    backupCluster,
+    restoreNewCluster,
   ],
   immediateJobs: [getBackupStorage, listBackups, takeBackupKey, updateBackupRetention, findBackupsJob],
   checks: [backupsCheck],
@@ -44,5 +49,5 @@ export const backupsFeature: Feature = {
   logReaders: [archiveReaders],
   loops: [startBackups],
   commands: [addBackupCommands, addFetchTableCommand, addFetchOldDataCommand],
-  unlisted: [findBackupsJob, importBackups],
+  unlisted: [findBackupsJob, importBackups, backupCluster, restoreNewCluster],
 };

@@ -1,5 +1,6 @@
 import { colonAddress, underscoreAddress } from '../../../src/base/core/model.ts';
 import type { JsonObject } from '../../../src/base/core/json.ts';
+import { fileCases } from './file-cases.ts';
 import { restoreCases } from './restore-cases.ts';
 import {
   backupDirectory,
@@ -56,8 +57,7 @@ const sameInEveryMode: ReadonlySet<string> = new Set([
   'update_backup_encrypt',
   'verify_backup',
   'logical_backup',
-  'cluster_restore',
-  'logical_restore',
+  ...[...restoreCases, ...fileCases].map(({ name }) => name),
   'repartition_tables',
   'del_table_partition_source_table',
   'move_back',
@@ -225,6 +225,7 @@ const operation: readonly ModelCase[] = [
     variable: 'max_locks_per_transaction',
     value: '128',
   }),
+  ...fileCases,
   resize('resize_cluster', (step) => ({
     innodb_size: String(64 + 32 * step),
     max_connections: String(80 + step),

@@ -34,6 +34,30 @@ export const restoreCases: readonly ModelCase[] = [
     }),
   },
   {
+    name: 'clone_cluster',
+    jobType: 'clone_cluster',
+    needs: ['manual_backup_cluster'],
+    after: target.after,
+    paras: (state) => ({ cluster_id: clusterId(state), nick_name: 'clone', ha_mode: 'no_rep', comps: '1' }),
+  },
+  {
+    name: 'backup_cluster',
+    jobType: 'backup_cluster',
+    needs: ['manual_backup_cluster'],
+    paras: (state) => ({ backup_cluster_name: clusterOf(state).cluster_name }),
+  },
+  {
+    name: 'restore_new_cluster',
+    jobType: 'restore_new_cluster',
+    needs: ['manual_backup_cluster'],
+    after: target.after,
+    paras: (state) => ({
+      backup_cluster_name: clusterOf(state).cluster_name,
+      timestamp: new Date().toISOString(),
+      ha_mode: 'no_rep',
+    }),
+  },
+  {
     name: 'logical_restore',
     jobType: 'logical_restore',
     needs: ['manual_backup_cluster'],

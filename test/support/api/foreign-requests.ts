@@ -12,7 +12,7 @@ const identifiers: readonly {
   readonly value: (cluster: KnownCluster) => Json | undefined;
 }[] = [
   { pattern: /(^|_)cluster_id$/, value: ({ cluster_id: id }) => String(id) },
-  { pattern: /^cluster_name$/, value: ({ cluster_name: name }) => name },
+  { pattern: /(^|_)cluster_name$/, value: ({ cluster_name: name }) => name },
   { pattern: /(^|_)shard_id$/, value: ({ shards: [shard] }) => shard?.shard_id },
   { pattern: /(^|_)comp_id$/, value: ({ comps: [comp] }) => comp?.comp_id },
   { pattern: /^(move|table_partition)_id$/, value: ({ job }) => job },

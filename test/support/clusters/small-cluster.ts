@@ -212,7 +212,14 @@ async function build(place: SmallClusterPlace, cleanups: Cleanup[]): Promise<Sma
     apiScheme: 'http',
     answerPeer: notHere,
     leftovers: allLeftovers(missions),
-    jobs: { submit: notHere, waitForChild: notHere, waitFor: notHere, cancel: notHere },
+    jobs: {
+      submit: notHere,
+      preview: notHere,
+      get: notHere,
+      waitForChild: notHere,
+      waitFor: notHere,
+      cancel: notHere,
+    },
     managers: {
       self: { hostaddr, port: 1 },
       members: () => Promise.resolve([{ hostaddr, port: 1, channelPort: 0, consensusPort: 0 }]),

@@ -1,6 +1,9 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
+import { clusterId } from '../../../src/base/core/ids.ts';
+import { clusterScope } from '../../../src/control/catalog/trust/credentials.ts';
+import { catalogAccount } from '../catalog/catalog-account.ts';
 import { ownJob } from '../../../src/control/jobs/directory.ts';
 import { expectTransfers } from '../standby/transfers.ts';
 import { timeAfterCommits } from '../time-after-commits.ts';
@@ -79,6 +82,40 @@ export const backupStages: readonly Stage[] = [
       const restored = new Set((await tour.sql('TABLE rescued.transfers')).map((row) => Number(row['id'])));
       expect(tour.acknowledged.filter(({ id }) => !restored.has(id))).toEqual([]);
       expect(await tour.sql('TABLE rescued.transfers EXCEPT TABLE transfers')).toEqual([]);
+    },
+  },
+  {
+    name: 'the cluster is cloned, also with the job types of old consoles',
+    jobTypes: ['clone_cluster', 'backup_cluster', 'restore_new_cluster'],
+    async run(tour) {
+      const source = await tour.cluster();
+      const named = { backup_cluster_name: source.cluster_name };
+      const { attachment } = await tour.done('backup_cluster', named);
+      const machinelist = tour.installation.machines.map(({ hostaddr }) => ({ hostaddr }));
+      const clones = await Promise.all([
+        tour.done('restore_new_cluster', {
+          ...named,
+          nick_name: 'then',
+          timestamp: attachment?.['timestamp'],
+          machinelist,
+        }),
+        tour.change('clone_cluster', { nick_name: 'now', comps: '1' }),
+      ]);
+      expect(clones.map((job) => job.attachment?.['nick_name'])).toEqual(['then', 'now']);
+      for (const [name, comps] of [
+        ['then', source.comps.length],
+        ['now', 1],
+      ] as const) {
+        const clone = await tour.cluster(name);
+        expect([clone.shards.length, clone.comps.length]).toEqual([source.shards.length, comps]);
+        const account = await catalogAccount(
+          tour.installation.home,
+          clusterScope(clusterId(clone.cluster_id)),
+          'application',
+        );
+        await expectTransfers({ ...loginAt(one(clone.comps[0])), ...account }, tour.acknowledged);
+        await tour.done('delete_cluster', { cluster_id: name });
+      }
     },
   },
 ];

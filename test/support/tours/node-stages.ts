@@ -91,6 +91,37 @@ export const nodeStages: readonly Stage[] = [
     },
   },
   {
+    name: 'a file describes the cluster, and changes it',
+    jobTypes: ['export_fleet', 'apply_fleet', 'reset_cluster_variable'],
+    async run(tour) {
+      const exported = async (): Promise<string> => {
+        const { fleet } = await tour.ask('export_fleet', {});
+        return typeof fleet === 'string' ? fleet : expect.fail('the answer has no file');
+      };
+      const changes = async (fleet: string, prune = '0') =>
+        (await tour.done('apply_fleet', { fleet, prune })).attachment?.['changes'];
+      const before = await exported();
+      expect(before).toMatch(/innodb_size: 96M\n.*max_error_count: 3000\n/s);
+      expect(await changes(before, '1')).toBe('0');
+      const edited = before
+        .replace('max_error_count: 3000', 'long_query_time: 500ms\n      computer:\n        work_mem: 8M')
+        .replace('days: 7', 'days: 2w');
+      expect([await changes(edited), await changes(edited)]).toEqual(['3', '0']);
+      await expectVariable(tour, 'long_query_time', '0.500000');
+      await expectVariable(tour, 'max_error_count', '3000');
+      expect(await exported()).toMatch(/work_mem: 8MB\n.*days: 14\n/s);
+      await tour.change('reset_cluster_variable', { machine_type: 'storage', variable: 'long_query_time' });
+      await expectVariable(tour, 'long_query_time', '10.000000');
+      expect(await changes(before, '1')).toBe('2');
+      expect(await exported()).toBe(before);
+      await expect(
+        changes(before.replace('ha_mode: rbr', 'ha_mode: mgr').replace('3000', 'many')),
+      ).rejects.toThrow(
+        /^line 6: .*ha_mode is "mgr": no job can change it.*; line \d+: .*max_error_count is not possible/,
+      );
+    },
+  },
+  {
     name: 'the processor time of a node is limited',
     jobTypes: ['update_instance_cgroup'],
     whyNot: () => (detectCgroup() === null ? 'this user cannot create cgroups' : undefined),

@@ -91,6 +91,8 @@ const forAnyCluster = new Set([
   'manual_switch',
   'rebuild_node',
   'set_cluster_variable',
+  'reset_cluster_variable',
+  'clone_cluster',
   'resize_cluster',
   'rotate_passwords',
   'add_comps',

@@ -1,4 +1,5 @@
 import { backupErrors } from './backup-errors.ts';
+import { fleetFileErrors } from './fleet-file-errors.ts';
 import { importErrors } from './import-errors.ts';
 import { copyErrors, moveErrors } from './move-errors.ts';
 import { standbyErrors } from './standby-errors.ts';
@@ -7,6 +8,7 @@ import { standbyErrors } from './standby-errors.ts';
 export const featureErrors = {
   ...backupErrors,
   ...copyErrors,
+  ...fleetFileErrors,
   ...importErrors,
   ...moveErrors,
   ...standbyErrors,

@@ -10,6 +10,8 @@ export type TextForm = keyof typeof spellings;
 const spellings = {
   /** Stays as it was written; jobs read it with `parseTime`. */
   time: (text) => text,
+  /** The content of a file. Commands take its name, and the console offers several lines. */
+  document: (text) => text,
   /** `HH:MM:SS-HH:MM:SS` */
   window: (text) => parseWindow(text)?.join('-') ?? text,
   /** A word, or `HH:MM-HH:MM`. */

@@ -4,7 +4,7 @@ import type { CertificateFiles } from '../machine-certificate.ts';
 import { mysqlDialect } from './dialect.ts';
 import { type MysqlLayout, queryLogs } from './layout.ts';
 import { profileOptions } from './profile.ts';
-import { liveOptions } from './variables/live-options.ts';
+import { liveOptions } from './live-options.ts';
 
 export type MysqlOptions = Readonly<Record<string, string>>;
 
@@ -171,6 +171,19 @@ export function mysqlOptions(input: MysqlOptionsInput): MysqlOptions {
     ...mysqlDialect(input.installation.version).options,
   };
 }
+
+/** Whether a variable that clients may set can have a value in the option file. A server reads it only at its start. */
+export const isInOptionFile = (name: string): boolean =>
+  /^(sql_mode|time_zone|group_replication_.*)$/.test(name) ||
+  [
+    durability,
+    passivity,
+    replication,
+    language,
+    protection,
+    liveOptions,
+    profileOptions({ profile: 'small' }),
+  ].some((options) => Object.hasOwn(options, name));
 
 /** Quotes a value for an option file, with the escapes of the manual's "Using Option Files". */
 function optionValue(value: string): string {

@@ -99,7 +99,9 @@ export function mysqlSizes({ profile, bufferPoolMb, redoMb, maxConnections }: Si
 }
 
 /** Settings that determine the memory of a storage node. */
-export function profileOptions(spec: MysqlInstanceSpec): Readonly<Record<string, string>> {
+export function profileOptions(
+  spec: Sized & Pick<MysqlInstanceSpec, 'groupName'>,
+): Readonly<Record<string, string>> {
   const sizes = mysqlSizes(spec);
   const inUnits = (bytes: number): string =>
     bytes % 2 ** 30 === 0 ? `${String(bytes / 2 ** 30)}G` : `${String(bytes / mebibyte)}M`;

@@ -1,6 +1,7 @@
 import { brokenRule, harmfulValues } from '../setting-rules.ts';
 import { refusals, type ServerSettings } from '../settings.ts';
 import { textOrNull } from '../sql.ts';
+import { settingMeaning } from './setting-meaning.ts';
 import { settingRules } from './setting-rules.ts';
 import { alteredSettings, alterSystem, restoreSetting, settingNeedsRestart } from './settings.ts';
 
@@ -40,14 +41,18 @@ const settings: Readonly<Record<string, string>> = {
   password_encryption: 'compute nodes accept scram-sha-256 only',
 };
 
+const whyManaged = (name: string): string | undefined =>
+  Object.hasOwn(settings, name) ? settings[name] : undefined;
+
 /** Why clients must not give a setting this value; undefined if they may. */
 function whyRefused(name: string, value: string): string | undefined {
-  return Object.hasOwn(settings, name) ? settings[name] : brokenRule(settingRules, name, value);
+  return whyManaged(name) ?? brokenRule(settingRules, name, value);
 }
 
 /** Reads and changes the settings of compute nodes. */
 export const computeNodeSettings: ServerSettings = {
   whyRefused,
+  whyManaged,
   harmful: async (session) => harmfulValues(settingRules, [...(await alteredSettings(session))]),
   async read(session, name) {
     // What this session has set for itself is reset for this statement.
@@ -66,4 +71,8 @@ export const computeNodeSettings: ServerSettings = {
     value: '',
   }),
   restore: (session, name, { persisted }) => restoreSetting(session, name, persisted),
+  chosen: alteredSettings,
+  meaning: settingMeaning,
+  reset: (session, name) => restoreSetting(session, name, null),
+  resetsAtStart: () => false,
 };

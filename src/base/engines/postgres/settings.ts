@@ -1,9 +1,10 @@
 import { KlusterError } from '../../core/errors/kluster-error.ts';
-import { textOf, type SqlSession } from '../sql.ts';
+import { parseSize } from '../../core/parameters/quantity.ts';
+import { textOf, textOrNull, type SqlSession } from '../sql.ts';
 import { quoteIdentifier, quoteText } from './quote.ts';
 
 /** Settings of which ALTER SYSTEM takes each text as one name (GUC_LIST_QUOTE). */
-const nameLists: ReadonlySet<string> = new Set([
+export const nameLists: ReadonlySet<string> = new Set([
   'search_path',
   'temp_tablespaces',
   'local_preload_libraries',
@@ -34,15 +35,29 @@ export function namesOf(list: string): readonly string[] {
   );
 }
 
+/** PostgreSQL knows `1GB`, but not `1G` or `1 GiB`. `unit`: of the setting. */
+function withKnownUnit(value: string, unit: string | null): string {
+  const bytes =
+    unit?.endsWith('B') === true && !/\d\s*[kMGT]?B\s*$/.test(value) ? parseSize(value) : undefined;
+  if (bytes === undefined) return value;
+  const units = ['B', 'kB', 'MB', 'GB', 'TB'].map((name, power) => ({ name, size: 1024n ** BigInt(power) }));
+  const largest = units.findLast(({ size }) => bytes % size === 0n);
+  return largest === undefined ? value : `${String(bytes / largest.size)}${largest.name}`;
+}
+
 /**
  * Changes a setting for later starts, and at once if it needs no restart. Throws `variable_write` if it does
  * not exist, and EngineSqlError if the server refuses the value.
  */
 export async function alterSystem(session: SqlSession, name: string, value: string): Promise<void> {
-  const [row] = await session.rows('SELECT name FROM pg_settings WHERE lower(name) = lower($1)', [name]);
+  const [row] = await session.rows('SELECT name, unit FROM pg_settings WHERE lower(name) = lower($1)', [
+    name,
+  ]);
   if (row === undefined) throw new KlusterError('variable_write', 'the server has no setting of this name');
   const setting = textOf(row, 'name').split('.').map(quoteIdentifier).join('.');
-  const values = nameLists.has(textOf(row, 'name')) ? namesOf(value) : [value];
+  const values = nameLists.has(textOf(row, 'name'))
+    ? namesOf(value)
+    : [withKnownUnit(value, textOrNull(row, 'unit'))];
   // ALTER SYSTEM allows no parameters and no transaction (PostgreSQL manual, "ALTER SYSTEM").
   await session.query(`ALTER SYSTEM SET ${setting} = ${values.map(quoteText).join(', ')}`);
   await session.query('SELECT pg_reload_conf()');

@@ -11,6 +11,7 @@ export const directoryKind = defineStorageKind({
     kind: 'directory',
     path: absolute(required(request, ['path']).path),
   }),
+  requestOf: ({ path }) => ({ path }),
   publicAddress: () => ({ hostaddr: null, port: null, user: null }),
   open: async (address) => new (await import('./directory-vault.ts')).DirectoryVault(address),
 });

@@ -22,6 +22,14 @@ export const hdfsKind = defineStorageKind({
     const { standby_hostaddr: other = hostaddr, standby_port: otherPort = port } = request;
     return { ...address, standby: { hostaddr: webHost('standby_hostaddr', other), port: otherPort } };
   },
+  requestOf: ({ hostaddr, port, standby, tls, path, user }) => ({
+    hostaddr,
+    port,
+    ...(standby && { standby_hostaddr: standby.hostaddr, standby_port: standby.port }),
+    tls,
+    path,
+    user_name: user,
+  }),
   publicAddress: ({ hostaddr, port, user }) => ({ hostaddr, port, user }),
   open: async (address) => new (await import('./hdfs-vault.ts')).HdfsVault(address),
 });

@@ -18,15 +18,30 @@ function addressOf(request: StorageRequest): S3Address {
   };
 }
 
+function serverOf(endpoint: string): { readonly hostaddr: string; readonly port: number } {
+  const { hostname, port, protocol } = new URL(endpoint);
+  return { hostaddr: hostname, port: Number(port || (protocol === 'https:' ? 443 : 80)) };
+}
+
 /** A bucket of Amazon S3, Ceph and others with the same protocol. */
 export const s3Kind = defineStorageKind({
   storageTypes: ['S3', 'CEPH'],
   meaning: 'S3 and CEPH: a bucket',
   schema: S3Address,
   addressOf,
-  publicAddress({ endpoint }) {
-    const { hostname, port, protocol } = new URL(endpoint);
-    return { hostaddr: hostname, port: Number(port || (protocol === 'https:' ? 443 : 80)), user: null };
+  requestOf({ endpoint, bucket, path, region, accessKey, secretKey }) {
+    const { hostaddr, port } = serverOf(endpoint);
+    return {
+      hostaddr: hostaddr.replace(/^\[(.*)\]$/, '$1'),
+      port,
+      tls: endpoint.startsWith('https:'),
+      bucket,
+      path,
+      region,
+      ...(accessKey !== undefined && { user_name: accessKey }),
+      ...(secretKey !== undefined && { passwd: secretKey }),
+    };
   },
+  publicAddress: ({ endpoint }) => ({ ...serverOf(endpoint), user: null }),
   open: async (address) => new (await import('./s3-vault.ts')).S3Vault(address),
 });

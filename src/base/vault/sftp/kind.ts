@@ -20,6 +20,14 @@ export const sftpKind = defineStorageKind({
     const hostKey = host_key.replace(/^SHA256:/, '');
     return { kind: 'sftp', hostaddr, port, user: user_name, login, hostKey, path: absolute(path) };
   },
+  requestOf: ({ hostaddr, port, path, user, hostKey, login }) => ({
+    hostaddr,
+    port,
+    path,
+    user_name: user,
+    host_key: `SHA256:${hostKey}`,
+    ...('password' in login ? { passwd: login.password } : { private_key: login.privateKey }),
+  }),
   publicAddress: ({ hostaddr, port, user }) => ({ hostaddr, port, user }),
   open: async (address) => new (await import('./sftp-vault.ts')).SftpVault(address),
 });

@@ -173,6 +173,15 @@ export class Backups {
     ]);
   }
 
+  /** The times that the shards of a cluster have. Its backups begin in the first one. */
+  periods(sql: Sql, cluster: ClusterId): Promise<readonly string[]> {
+    return sql.rows(
+      'SELECT DISTINCT coldbackup_period FROM shards WHERE db_cluster_id = ? ORDER BY 1',
+      [cluster],
+      (row) => textOf(row, 'coldbackup_period'),
+    );
+  }
+
   /** Existing clusters with at least one backup. One that has not ended counts as attempted now, so no second one is due. */
   scheduled(sql: Sql): Promise<readonly ScheduledCluster[]> {
     return sql.rows(

@@ -59,7 +59,7 @@ export const resizeClusterParas = Type.Object({
 export type ResizeClusterParas = Type.Static<typeof resizeClusterParas>;
 
 /** The smallest quota of the kernel is 1 ms in 100 ms. */
-const fewestCores = 0.01;
+export const fewestCores = 0.01;
 
 export const resizeRules = (paras: ResizeClusterParas): ShapeRules => ({
   clusterId: paras.cluster_id,

@@ -2,7 +2,11 @@ import { Check } from 'typebox/value';
 import { defineMission } from '../../jobs/mission.ts';
 import type { Services } from '../../jobs/services.ts';
 import { admitChange } from '../clusters/admit-change.ts';
-import { setClusterVariableParas, setClusterVariablePrepared } from './parameters.ts';
+import {
+  resetClusterVariableParas,
+  setClusterVariableParas,
+  setClusterVariablePrepared,
+} from './parameters.ts';
 import { setClusterVariablePlan } from './plan.ts';
 import { prepareSetClusterVariable, setClusterVariableRules } from './prepare.ts';
 
@@ -28,4 +32,16 @@ export const setClusterVariable = defineMission<Services>()({
     if (!Check(setClusterVariablePrepared, prepared)) return null;
     return { cluster_id: String(prepared.clusterId), restart: prepared.needsRestart ? '1' : '0' };
   },
+});
+
+export const resetClusterVariable = defineMission<Services>()({
+  ...setClusterVariable,
+  jobType: 'reset_cluster_variable',
+  aliases: [],
+  summary: 'Give a variable its default again, on all storage nodes or all compute nodes of a cluster',
+  paras: resetClusterVariableParas,
+  example: { cluster_id: '1', machine_type: 'storage', variable: 'long_query_time' },
+  admit: (services, paras) => admitChange(services, setClusterVariableRules(paras)),
+  prepare: prepareSetClusterVariable,
+  plan: setClusterVariablePlan,
 });

@@ -51,6 +51,12 @@ export const setClusterVariableParas = Type.Object({
 
 export type SetClusterVariableParas = Type.Static<typeof setClusterVariableParas>;
 
+const { value: _value, type: _type, ...whichVariable } = setClusterVariableParas.properties;
+export const resetClusterVariableParas = Type.Object(whichVariable);
+
+/** Without a value, the variable is reset. */
+export type VariableChange = Omit<SetClusterVariableParas, 'value'> & { readonly value?: string };
+
 /** A variable of one node before the change. */
 const formerVariable = Type.Object({
   /** Persisted value, used after a restart; null if none was set. */

@@ -9,13 +9,15 @@ import { restartRetry } from '../nodes/instances.ts';
 import { resizeSteps } from '../resize-cluster/plan.ts';
 import { nodeByNode, restartDeadlineMs, restartNode, restartStep } from '../restarts/steps.ts';
 import type { Context } from '../clusters/orders.ts';
-import type { SetClusterVariableParas, SetClusterVariablePrepared, SettableNode } from './parameters.ts';
+import type { VariableChange, SetClusterVariablePrepared, SettableNode } from './parameters.ts';
 
 interface Order {
-  readonly paras: SetClusterVariableParas;
+  readonly paras: VariableChange;
   readonly prepared: SetClusterVariablePrepared;
   readonly shardId: number | null;
 }
+
+const verbOf = ({ value }: VariableChange): string => (value === undefined ? 'reset' : 'set');
 
 /**
  * Changes all shards in parallel, and within a shard the replicas in sequence and the primary last. If the
@@ -23,20 +25,21 @@ interface Order {
  * over its role first. An error undoes the change on all changed nodes.
  */
 export function setClusterVariablePlan(
-  paras: SetClusterVariableParas,
+  paras: VariableChange,
   prepared: SetClusterVariablePrepared,
 ): Group<Services> {
-  const title = `set ${prepared.variable} in ${prepared.clusterName}`;
+  const verb = verbOf(paras);
+  const title = `${verb} ${prepared.variable} in ${prepared.clusterName}`;
   if (prepared.resize !== undefined)
     return serial('set_cluster_variable', title, resizeSteps(prepared.resize));
-  return serial('set_cluster_variable', title, [
+  return serial(`${verb}_cluster_variable`, title, [
     parallel(
       'nodes',
-      'set it on all nodes',
+      `${verb} it on all nodes`,
       prepared.groups.map((group) => {
         const order = { paras, prepared, shardId: group.shardId };
         const steps = nodeByNode(group, (node) => changeSteps(order, node));
-        return serial(group.name, `set it in ${group.name}`, steps);
+        return serial(group.name, `${verb} it in ${group.name}`, steps);
       }),
     ),
   ]);
@@ -72,14 +75,16 @@ function changeStep(order: Order, node: SettableNode): Step<Services> {
   return {
     kind: 'step',
     key: `node_${String(node.nodeId)}`,
-    title: `set ${title}`,
+    title: `${verbOf(paras)} ${title}`,
     deadlineMs: prepared.needsRestart ? restartDeadlineMs : 60_000,
     retry: restartRetry,
     async run(context) {
       const { type, value } = paras;
       const valueType = type === undefined ? undefined : type === 'string' ? 'text' : 'number';
       await onServer(context, order, node, (session) =>
-        settings.changeWhenever(session, variable, { value, valueType }),
+        value === undefined
+          ? settings.reset(session, variable)
+          : settings.changeWhenever(session, variable, { value, valueType }),
       );
       return null;
     },

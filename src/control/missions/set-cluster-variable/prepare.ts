@@ -11,16 +11,16 @@ import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.t
 import type { Context } from '../clusters/orders.ts';
 import { prepareResize } from '../resize-cluster/prepare.ts';
 import { changedNodes } from '../resize-cluster/prepared.ts';
-import { asResize } from './as-resize.ts';
+import { asResize, sizeParameterOf } from './as-resize.ts';
 import { restartedNodeOf, type RestartedNode } from '../restarts/restart.ts';
 import { prepareComputeRestart, prepareShardRestart, type ShardRestart } from '../restarts/steps.ts';
 import type { WholeCluster } from '../clusters/whole-cluster.ts';
-import type { SetClusterVariableParas, SetClusterVariablePrepared, SettableNode } from './parameters.ts';
+import type { VariableChange, SetClusterVariablePrepared, SettableNode } from './parameters.ts';
 import { parasViolation } from '../../../base/core/parameters/violation.ts';
 
 type PreparedGroup = SetClusterVariablePrepared['groups'][number];
 
-export function setClusterVariableRules(paras: SetClusterVariableParas): ShapeRules {
+export function setClusterVariableRules(paras: VariableChange): ShapeRules {
   return {
     clusterId: paras.cluster_id,
     codes: { unknown: 70_102, withoutMemo: 70_113 },
@@ -28,7 +28,7 @@ export function setClusterVariableRules(paras: SetClusterVariableParas): ShapeRu
   };
 }
 
-function violationsOf(shards: readonly Shard[], paras: SetClusterVariableParas): readonly Violation[] {
+function violationsOf(shards: readonly Shard[], paras: VariableChange): readonly Violation[] {
   const { shard_id: id, machine_type: type, variable } = paras;
   const found: Violation[] = [];
   const shardRule = (rule: string): Violation => parasViolation('shard_id', id, rule, 70_102);
@@ -36,6 +36,7 @@ function violationsOf(shards: readonly Shard[], paras: SetClusterVariableParas):
   else if (id !== undefined && !shards.some((shard) => shard.id === id)) {
     found.push(shardRule(`must be the id of a shard of cluster ${String(paras.cluster_id)}`));
   }
+  if (paras.value === undefined) return [...found, ...resetViolations(paras)];
   const refusal = serverSettings[engineOfMachine[type]].whyRefused(variable.toLowerCase(), paras.value);
   if (refusal !== undefined) {
     const rule = `cannot be set: ${refusal}`;
@@ -48,6 +49,17 @@ function violationsOf(shards: readonly Shard[], paras: SetClusterVariableParas):
   return found;
 }
 
+function resetViolations({ machine_type: type, variable }: VariableChange): readonly Violation[] {
+  const size = sizeParameterOf(type, variable);
+  const refusal =
+    size === undefined
+      ? serverSettings[engineOfMachine[type]].whyManaged(variable.toLowerCase())
+      : `it is a size of the cluster, so change ${size} with resize_cluster`;
+  return refusal === undefined
+    ? []
+    : [parasViolation('variable', variable, `cannot be reset: ${refusal}`, 70_109)];
+}
+
 /** A variable on the nodes of one cluster. */
 interface Wanted {
   readonly cluster: ClusterId;
@@ -57,7 +69,7 @@ interface Wanted {
 
 export async function prepareSetClusterVariable(
   context: Context,
-  paras: SetClusterVariableParas,
+  paras: VariableChange,
 ): Promise<SetClusterVariablePrepared> {
   const { services, signal } = context;
   const whole = await requireWholeCluster(services, setClusterVariableRules(paras), signal);
@@ -85,7 +97,9 @@ export async function prepareSetClusterVariable(
     const nodes = await Promise.all(order.map((node) => settable(context, node, wanted)));
     return { ...common, needsRestart, groups: [{ name: 'computers', shardId: null, nodes, handOver: null }] };
   }
-  const restart = await takesRestart(context, await anyPrimary(context, whole, paras), wanted);
+  const restart =
+    (await takesRestart(context, await anyPrimary(context, whole, paras), wanted)) ||
+    (paras.value === undefined && serverSettings[engine].resetsAtStart(variable));
   const shards = whole.shards.filter(({ id }) => paras.shard_id === undefined || id === paras.shard_id);
   const groups: PreparedGroup[] = [];
   for (const shard of shards) {
@@ -136,7 +150,7 @@ async function withoutRestart({ services, signal }: Context, shard: Shard): Prom
 async function anyPrimary(
   { services, signal }: Context,
   { cluster }: WholeCluster,
-  { shard_id: shard }: SetClusterVariableParas,
+  { shard_id: shard }: VariableChange,
 ): Promise<HostPort> {
   const { catalog } = services;
   const nodes = await catalog.readStorageNodes({ clusterId: cluster.id }, signal);

@@ -51,7 +51,7 @@ import { hideCopies } from '../hide-copies.ts';
 import { tableFiles } from '../table-files.ts';
 import { saveTransactions } from '../replication/save-transactions.ts';
 import { mysqlTemplate, redoDirectory } from '../template.ts';
-import { applyLiveOptions } from '../variables/live-options.ts';
+import { applyLiveOptions } from '../live-options.ts';
 
 export interface MysqlInstanceInput extends InstanceInput<MysqlInstanceSpec> {
   /**

@@ -59,14 +59,21 @@ const prefixes: readonly (readonly [string, string])[] = [
 /** Each member checks it by itself, so it cannot divide a group. */
 const groupLimit = 'group_replication_transaction_size_limit';
 
-/** Why clients must not give a system variable this value; undefined if they may. */
-export function whyRefused(given: string, value: string): string | undefined {
+/** The name that has replaced a deprecated one. */
+export const presentName = (name: string): string =>
+  name.replace('slave', 'replica').replace('master', 'source');
+
+/** Why clients must not change a system variable; undefined if they may. */
+export function whyManaged(given: string): string | undefined {
   // The server still accepts the deprecated names.
-  const name = given.replace('slave', 'replica');
+  const name = presentName(given);
   if (name === groupLimit) return undefined;
   if (Object.hasOwn(variables, name)) return variables[name];
-  return (
-    prefixes.find(([prefix]) => name.startsWith(prefix))?.[1] ??
-    brokenRule(variableRules, name, withoutUnit(name, value))
-  );
+  return prefixes.find(([prefix]) => name.startsWith(prefix))?.[1];
+}
+
+/** Why clients must not give a system variable this value; undefined if they may. */
+export function whyRefused(given: string, value: string): string | undefined {
+  const name = presentName(given);
+  return whyManaged(name) ?? brokenRule(variableRules, name, withoutUnit(name, value));
 }

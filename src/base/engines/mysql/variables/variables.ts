@@ -90,7 +90,7 @@ export async function globalVariable(
 
 async function setVariable(
   session: SqlSession,
-  scope: 'PERSIST' | 'PERSIST_ONLY' | 'GLOBAL',
+  scope: 'PERSIST' | 'PERSIST_ONLY' | 'GLOBAL' | 'SESSION',
   name: string,
   { value: given, valueType }: SettingChange,
 ): Promise<void> {
@@ -134,7 +134,24 @@ export async function restoreVariable(session: SqlSession, name: string, before:
   }
 }
 
-function isNumber(text: string): boolean {
+/** Removes the value for later starts. `isAtOnce`: a variable that needs no restart gets the default of MySQL now. */
+export async function resetVariable(
+  session: SqlSession,
+  name: string,
+  { isAtOnce }: { readonly isAtOnce: boolean },
+): Promise<void> {
+  await unpersistVariable(session, name);
+  if (isAtOnce && !(await needsRestart(session, name)))
+    await session.query(`SET GLOBAL ${componentName(name)} = DEFAULT`);
+}
+
+/** Gives the variable this value in the session only. It begins with the global one, because some values change only a part. */
+export async function setInSession(session: SqlSession, name: string, value: string): Promise<void> {
+  await session.query(`SET SESSION ${componentName(name)} = DEFAULT`);
+  await setVariable(session, 'SESSION', name, { value, valueType: undefined });
+}
+
+export function isNumber(text: string): boolean {
   return wholeNumber.test(text) || decimalNumber.test(text);
 }
 

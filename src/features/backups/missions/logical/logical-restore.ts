@@ -4,7 +4,6 @@ import { valuesField } from '../../../../base/core/user-values.ts';
 import { shardImages } from '../../../../base/core/backups/description.ts';
 import { parseTables, tablesRule, tablesText } from '../../../../base/core/parameters/table-name.ts';
 import { restoreTimeText } from '../../../../base/core/backups/restore-time.ts';
-import { temporaryClusterName } from '../../../../base/core/backups/temporary-cluster.ts';
 import { KlusterError, violationsError } from '../../../../base/core/errors/kluster-error.ts';
 import { groupBy } from '../../../../base/core/group-by.ts';
 import { clusterId } from '../../../../base/core/ids.ts';
@@ -14,12 +13,10 @@ import { defineMission, type JobView } from '../../../../control/jobs/mission.ts
 import { serial, type Group, type Step } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import { outputOf } from '../../../../control/missions/attachment-parts.ts';
-import { childJob, runJob } from '../../../../control/missions/child-job.ts';
-import {
-  registeredCluster,
-  stepPaths as creation,
-} from '../../../../control/missions/create-cluster/prepared.ts';
+import { childJob } from '../../../../control/missions/child-job.ts';
+import { registeredCluster } from '../../../../control/missions/create-cluster/prepared.ts';
 import { chooseBackup, restoreViolation as violation } from '../restore/choose-backup.ts';
+import { createMs, temporaryClusterStep } from '../restore/temporary-cluster.ts';
 import { UsedShards } from '../restore/placement.ts';
 import { stepPaths as restoring } from '../restore/prepared.ts';
 import { requireCluster } from '../../../../control/missions/shard-parameters.ts';
@@ -39,8 +36,6 @@ import { stalledMs } from '../../../../base/core/progress.ts';
 
 /** Output of the step that restores the temporary cluster; null in jobs of earlier versions. */
 const restoredShards = Type.Union([UsedShards, Type.Null()]);
-
-const createMs = 1_800_000;
 
 /**
  * Restores single tables. It restores their cluster into a temporary one, copies the tables from there and
@@ -154,21 +149,12 @@ function momentSteps(
   const pastShards = (context: Context): readonly number[] =>
     context.outputOf(`logical_restore/${groupKey(number)}/restore`, restoredShards)?.used ?? sourceShards;
   return serial(groupKey(number), `restore what is of ${time}`, [
-    childJob({
-      key: 'create',
-      title: 'create a temporary cluster',
-      deadlineMs: createMs,
-      jobType: 'create_cluster',
-      paras: ({ jobId }) => ({
-        nick_name: temporaryClusterName(jobId),
-        ha_mode: 'no_rep',
-        shards: String(sourceShards.length),
-        nodes: '1',
-        comps: '1',
-        dbcfg: '1',
-      }),
-      result: (job) => outputOf(job, creation.register, registeredCluster) ?? null,
-      undo: removeCluster,
+    temporaryClusterStep('create a temporary cluster', {
+      ha_mode: 'no_rep',
+      shards: String(sourceShards.length),
+      nodes: '1',
+      comps: '1',
+      dbcfg: '1',
     }),
     childJob({
       key: 'restore',
@@ -199,15 +185,6 @@ function momentSteps(
       paras: (context) => ({ cluster_id: String(past(context)) }),
     }),
   ]);
-}
-
-async function removeCluster(context: Context, job: JobView | null): Promise<void> {
-  const registered = job === null ? undefined : outputOf(job, creation.register, registeredCluster);
-  if (registered === undefined) return;
-  const { catalog } = context.services;
-  const id = clusterId(registered.clusterId);
-  const found = await catalog.database.read((sql) => catalog.clusters.find(sql, id), context.signal);
-  if (found !== undefined) await runJob(context, 'delete_cluster', { cluster_id: String(id) });
 }
 
 /** A failure in the format of consoles. */

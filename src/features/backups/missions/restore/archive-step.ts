@@ -17,11 +17,10 @@ import type { Services } from '../../../../control/jobs/services.ts';
 import { archiveHosts } from '../backup-storage/end-archive.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
+import { longestWaitMs } from './choose-backup.ts';
 import { candidatesOf } from './placement.ts';
 import { stepPaths, type RestorePrepared } from './prepared.ts';
 
-/** In ms; how far the requested time may be in the future. */
-export const longestWaitMs = 600_000;
 /** In ms; normally logs are stored within two seconds. */
 const archiveMs = 120_000;
 /** In ms; for the restart or the failover of a shard. */

@@ -4,9 +4,7 @@ import type { Backup } from '../../../../control/catalog/backups/backups.ts';
 import { shardImages } from '../../../../base/core/backups/description.ts';
 import { restoreTimeText } from '../../../../base/core/backups/restore-time.ts';
 import { KlusterError, violationsError } from '../../../../base/core/errors/kluster-error.ts';
-import { clusterId } from '../../../../base/core/ids.ts';
 import { identifier, moment } from '../../../../base/core/parameters/fields.ts';
-import { parseTime, timeRule, zoneHint } from '../../../../base/core/parameters/time.ts';
 import { readUserTables } from '../../../../base/engines/mysql/user-tables.ts';
 import { defineMission } from '../../../../control/jobs/mission.ts';
 import { parallel, pointOfNoReturn, serial } from '../../../../control/jobs/plan.ts';
@@ -23,8 +21,8 @@ import {
 } from '../../../../control/missions/clusters/update-compute-nodes.ts';
 import type { WholeCluster } from '../../../../control/missions/clusters/whole-cluster.ts';
 import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
-import { awaitArchive, latestRestorable, longestWaitMs } from './archive-step.ts';
-import { chooseBackup, restoreCode, restoreViolation as violation } from './choose-backup.ts';
+import { awaitArchive, latestRestorable } from './archive-step.ts';
+import { backupFor, restoreCode, restoreViolation as violation } from './choose-backup.ts';
 import { fetchStep, serveSteps, takeOutStep } from './data-steps.ts';
 import { followDefinitions, mirrorToSpare, setSpareAside } from './definition-steps.ts';
 import { clearDatabases, clearShards } from './leftover-steps.ts';
@@ -116,29 +114,6 @@ export const clusterRestore = defineMission<Services>()({
     };
   },
 });
-
-interface Chosen {
-  readonly until: number;
-  readonly backup: Backup;
-  readonly oldest: Backup;
-}
-
-/**
- * Chooses the time and the backup to start from.
- * @throws KlusterError invalid_parameters with the possible times
- */
-async function backupFor({ catalog }: Services, paras: ClusterRestoreParas): Promise<Chosen> {
-  const { src_cluster_id: source, restore_time: text } = paras;
-  const until = parseTime(text);
-  if (until === undefined) throw violationsError([violation('restore_time', text, timeRule)]);
-  if (until > (Date.now() + longestWaitMs) * 1000)
-    throw violationsError([
-      violation('restore_time', text, `must be at most ten minutes in the future${zoneHint(text)}`),
-    ]);
-  const backups = await catalog.database.read((sql) => catalog.backups.list(sql, clusterId(source)));
-  const backup = chooseBackup(backups, source, until);
-  return { until, backup, oldest: backups.at(-1) ?? backup };
-}
 
 function rulesOf({ catalog }: Services, paras: ClusterRestoreParas): ShapeRules {
   const { src_cluster_id: source, dst_cluster_id: target } = paras;

@@ -1,5 +1,5 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
-import { quoteIdentifier } from '../session/quote.ts';
+import { quoteIdentifier } from './session/quote.ts';
 
 /** Numeric options that servers also get while they run: an update of Kluster restarts none of them. */
 export const liveOptions: Readonly<Record<string, string>> = {

@@ -1,0 +1,101 @@
+import Type from 'typebox';
+import { KlusterError, violationsError } from '../../../base/core/errors/kluster-error.ts';
+import { clusterId, type ClusterId } from '../../../base/core/ids.ts';
+import type { JsonObject } from '../../../base/core/json.ts';
+import { parseParameters } from '../../../base/core/parameters/parse.ts';
+import { stalledMs } from '../../../base/core/progress.ts';
+import type { ImmediateJob } from '../../jobs/immediate.ts';
+import type { JobView } from '../../jobs/mission.ts';
+import type { Step } from '../../jobs/plan.ts';
+import type { Services } from '../../jobs/services.ts';
+import { outputOf } from '../attachment-parts.ts';
+import { childJob } from '../child-job.ts';
+import type { Context } from '../clusters/orders.ts';
+import { registeredCluster, stepPaths } from '../create-cluster/prepared.ts';
+import type { Scope } from './read-variables.ts';
+
+/** A job that brings a cluster nearer to a shape. It has no ids, because earlier changes may make what they identify. */
+export const Change = Type.Object({
+  title: Type.String(),
+  jobType: Type.String(),
+  /** Without secrets. */
+  paras: Type.Record(
+    Type.String(),
+    Type.Union([Type.String(), Type.Number(), Type.Boolean(), Type.Array(Type.String())]),
+  ),
+  /** The setting or variable that asks for it, such as `comps` or `storage long_query_time`. */
+  subject: Type.String(),
+  /** The place of its shard in the cluster, from 0. */
+  shard: Type.Optional(Type.Integer()),
+  removes: Type.Optional(Type.Boolean()),
+});
+export type Change = Type.Static<typeof Change>;
+
+/** The parameters of a change, with the ids of what the cluster has now. */
+export async function parasOf(
+  { services: { catalog }, signal }: Scope,
+  cluster: ClusterId,
+  { jobType, paras, shard: place }: Change,
+): Promise<JsonObject> {
+  return catalog.database.read(async (sql) => {
+    const common = { ...paras, cluster_id: cluster };
+    if (jobType === 'delete_comp')
+      return { ...common, comp_id: spare(await catalog.computeNodes.list(sql, { clusterId: cluster }))?.id };
+    if (place === undefined) return common;
+    const shard = (await catalog.shards.listFull(sql, cluster))[place];
+    if (shard === undefined)
+      throw new KlusterError('shard_not_found', `cluster ${String(cluster)} has lost a shard meanwhile`);
+    if (jobType !== 'delete_node') return { ...common, shard_id: shard.id };
+    const nodes = await catalog.storageNodes.list(sql, { shardId: shard.id });
+    const replica = spare(nodes.filter(({ memberState }) => memberState === 'replica'));
+    return { ...common, shard_id: shard.id, hostaddr: replica?.hostaddr, port: replica?.port };
+  }, signal);
+}
+
+/** The node that a cluster misses least: one that does not work, or else the newest. */
+const spare = <Node extends { readonly id: number; readonly status: string }>(
+  nodes: readonly Node[],
+): Node | undefined =>
+  nodes.toSorted((a, b) => Number(a.status === 'active') - Number(b.status === 'active') || b.id - a.id)[0];
+
+export interface ChangeOrder {
+  readonly key: string;
+  readonly title: string;
+  readonly jobType: string;
+  readonly paras: (context: Context) => Promise<JsonObject>;
+  /** The job types without steps, which the step runs itself. */
+  readonly immediateJobs: readonly ImmediateJob<Services>[];
+}
+
+/** Its undo only ends a job that is still running. For create_cluster, its output is a `registeredCluster`. */
+export function changeStep({ immediateJobs, ...order }: ChangeOrder): Step<Services> {
+  const { key, title, jobType, paras } = order;
+  const immediate = immediateJobs.find((job) => job.jobType === jobType);
+  if (immediate === undefined)
+    return childJob({
+      ...order,
+      deadlineMs: stalledMs,
+      notes: ({ notes }) => notes,
+      result: (job) => createdBy(job) ?? null,
+    });
+  return {
+    kind: 'step',
+    key,
+    title,
+    deadlineMs: 60_000,
+    async run(context) {
+      const parsed = parseParameters(immediate.paras, await paras(context));
+      if (!parsed.ok) throw violationsError(parsed.violations);
+      await immediate.answer(context.services, parsed.value, context.signal);
+      return null;
+    },
+  };
+}
+
+/** What a job of the type create_cluster has registered. */
+export const createdBy = (job: JobView): Type.Static<typeof registeredCluster> | undefined =>
+  outputOf(job, stepPaths.register, registeredCluster);
+
+/** The cluster that the step with this path has created. */
+export const createdAt = (context: Context, path: string): ClusterId =>
+  clusterId(context.outputOf(path, registeredCluster).clusterId);
