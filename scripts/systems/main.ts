@@ -14,9 +14,10 @@ import { inRoot } from './root.ts';
 /**
  * `npm run systems [-- suite…]`: installs the packages of this checkout on a fresh Debian of each suite, creates a
  * cluster there, updates it, and removes everything. Needs root, and minutes for each suite. The Debian packages fit the
- * release of this machine; on all others it is the npm package.
+ * release of this machine; on all others it is the npm package. The suite `conda` is an ordinary user with the npm package and
+ * this machine's micromamba, on a Debian 12 without apt.
  */
-const usual = ['bookworm', 'trixie', 'testing'];
+const usual = ['bookworm', 'trixie', 'testing', 'conda'];
 const [firstDay, later] = ['first-day.sh', 'later.sh'] as const;
 const deadlineMs = 60 * 60_000;
 /** `ip` starts the loopback device for the test. */
@@ -85,15 +86,31 @@ async function tryOut(root: string, { script, present, newer }: Packages): Promi
   say(`the row came back: ${row}`);
 }
 
+/** Needs the network all the time. */
+async function tryWithConda(root: string, { present: [npmPackage = ''] }: Packages): Promise<void> {
+  const micromamba = await runOrFail(['which', 'micromamba'], 'Install micromamba.');
+  await cp(micromamba.trim(), join(root, 'opt/conda/micromamba'), { dereference: true });
+  await cp(npmPackage, join(root, 'opt/kluster.tgz'));
+  await cp(join(packageRoot(), 'scripts/systems/conda.sh'), join(root, 'opt/conda.sh'));
+  const asUser = ['runuser', '--user', 'visitor', '--', 'env', '--chdir=/home/visitor'];
+  const printed = await inRoot(root, { network: true }, [
+    ['useradd', '--create-home', 'visitor'],
+    ['dpkg', '--purge', '--force-all', 'apt'],
+    ['rm', '--recursive', '--force', '/etc/apt', '/usr/bin/dpkg', '/usr/bin/dpkg-deb'],
+    [...asUser, 'sh', '/opt/conda.sh', '/opt/kluster.tgz', '/opt/conda'],
+  ]);
+  say(printed.trim().split('\n').at(-1) ?? '');
+}
+
 async function trySuite(suite: string, packages: Packages): Promise<boolean> {
   const directory = await mkdtemp(join(tmpdir(), `kluster-${suite}-`));
   const began = Date.now();
   try {
     const root = join(directory, 'root');
-    await makeRoot(root, suite, packages);
+    await makeRoot(root, suite === 'conda' ? 'bookworm' : suite, packages);
     const version = (await readFile(join(root, 'etc/debian_version'), 'utf8')).trim();
     say(`${suite}: Debian ${version}`);
-    await tryOut(root, packages);
+    await (suite === 'conda' ? tryWithConda : tryOut)(root, packages);
     say(`${suite}: works, after ${String(Math.round((Date.now() - began) / 1000))} s`);
     return true;
   } catch (error) {

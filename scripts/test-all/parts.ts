@@ -56,7 +56,7 @@ export const allParts = (details: string): readonly Part[] => [
   exclusive('chaos', 'dist/test/chaos/main.js'),
   ...['17', '18'].map((major) => exclusive(`postgres/${major}`, 'dist/scripts/test-postgres/main.js', major)),
   exclusive('sanitize', 'dist/scripts/sanitize/main.js'),
-  ...['bookworm', 'trixie'].map((suite) =>
+  ...['bookworm', 'trixie', 'conda'].map((suite) =>
     exclusive(`systems/${suite}`, 'dist/scripts/systems/main.js', suite),
   ),
 ];

@@ -95,8 +95,8 @@ export class EngineRun {
   }
 
   /** See `InstanceView`. */
-  get work(): { readonly advances?: number } {
-    return this.#advances === 0 ? {} : { advances: this.#advances };
+  get view(): { readonly program: string; readonly advances?: number } {
+    return { program: this.process.program, ...(this.#advances !== 0 && { advances: this.#advances }) };
   }
 
   #watched(signal: AbortSignal) {

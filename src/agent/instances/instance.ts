@@ -84,7 +84,7 @@ export class Instance {
       pid: this.#run?.process.pid ?? null,
       warnings: [...this.#warnings.values()],
       ...this.#signs.view,
-      ...this.#run?.work,
+      ...this.#run?.view,
     };
   }
 

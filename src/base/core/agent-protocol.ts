@@ -170,6 +170,8 @@ export interface InstanceView {
   /** The desired state: a `running` instance is restarted when its process ends. */
   readonly desired: 'running' | 'stopped';
   readonly pid: number | null;
+  /** The file that its process was started from. Absent without a process; agents of earlier versions do not say. */
+  readonly program?: string;
   /** The instance's own data directory. */
   readonly datadir: string;
   readonly logFile: string;

@@ -7,6 +7,7 @@ import {
   childIdentity,
   isAlive,
   processTree,
+  programOf,
   sendSignal,
   type ProcessIdentity,
 } from '../system/process-identity.ts';
@@ -39,9 +40,17 @@ const pollMs = 50;
 export class EngineProcess {
   readonly identity: ProcessIdentity;
   readonly exited: Promise<ProcessExit>;
+  /** The file that was started. */
+  readonly program: string;
   readonly #stopWatching: () => void;
 
-  private constructor(identity: ProcessIdentity, exited: Promise<ProcessExit>, stopWatching: () => void) {
+  private constructor(
+    identity: ProcessIdentity,
+    program: string,
+    exited: Promise<ProcessExit>,
+    stopWatching: () => void,
+  ) {
+    this.program = program;
     this.identity = identity;
     this.exited = exited;
     this.#stopWatching = stopWatching;
@@ -79,7 +88,7 @@ export class EngineProcess {
       );
     }
     child.unref();
-    return new EngineProcess(childIdentity(child.pid), exited, () => {
+    return new EngineProcess(childIdentity(child.pid), command.file, exited, () => {
       child.removeAllListeners('exit');
     });
   }
@@ -98,7 +107,7 @@ export class EngineProcess {
         });
       }, pollMs);
     });
-    return new EngineProcess(identity, exited, () => {
+    return new EngineProcess(identity, programOf(identity.pid), exited, () => {
       clearInterval(timer);
     });
   }

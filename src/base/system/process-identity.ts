@@ -108,17 +108,38 @@ export function hasProcesses(uid: number): boolean {
 
 /** Processes of a user that were started with this argument, without the children of such processes. */
 export function findByArgument(argument: string, uid: number): readonly ProcessIdentity[] {
-  const marked = everyPid().filter((pid) => processArguments(pid).includes(argument) && belongsTo(pid, uid));
-  const found = marked.map((pid) => processStatus(pid)).filter((status) => status !== null);
+  return withoutChildren(
+    everyPid().filter((pid) => processArguments(pid).includes(argument) && belongsTo(pid, uid)),
+  );
+}
+
+function withoutChildren(pids: readonly number[]): readonly ProcessIdentity[] {
+  const found = pids.map((pid) => processStatus(pid)).filter((status) => status !== null);
   return found
     .filter((status) => !found.some((other) => other.pid === status.parent))
     .map(({ pid, startTime }) => ({ pid, startTime }));
 }
 
-/** Running processes of all users whose program, or loader, is below a directory. */
+/** The first argument of a process, which is the path of its program unless it has changed it; empty if it has ended. */
+export const programOf = (pid: number): string => processArguments(pid)[0] ?? '';
+
+/** Without symbolic links. Empty for processes of other users, and of the kernel. */
+function realProgramOf(pid: number): string {
+  try {
+    return readlinkSync(`/proc/${String(pid)}/exe`);
+  } catch (error) {
+    if (hasCode(error, ...gone, 'EACCES', 'EPERM')) return '';
+    throw error;
+  }
+}
+
+/** Running processes of all users whose program, or loader, is below a directory; without the children of such processes. */
 export function findByPath(directory: string): readonly ProcessIdentity[] {
-  const started = everyPid().filter((pid) => processArguments(pid)[0]?.startsWith(`${directory}/`) === true);
-  return started.map((pid) => identityOf(pid)).filter((identity) => identity !== null);
+  return withoutChildren(
+    everyPid().filter((pid) =>
+      [programOf(pid), realProgramOf(pid)].some((path) => path.startsWith(`${directory}/`)),
+    ),
+  );
 }
 
 function workingDirectory(pid: number): string | null {

@@ -2,8 +2,10 @@ import { createHash } from 'node:crypto';
 import { constants } from 'node:fs';
 import { access, cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, delimiter, dirname, join } from 'node:path';
 import { packageRoot } from '../../base/system/package-root.ts';
+import { isProgram } from '../../base/system/programs.ts';
+import { buildName, isCondaEnvironment } from '../../base/engines/installation/builds.ts';
 import {
   enginesDirectory,
   findEachPostgres,
@@ -21,16 +23,16 @@ import {
   packagedPostgres,
   postgresIn,
   privatePostgres,
-  unpackedPostgres,
 } from '../../base/engines/installation/postgres-installation.ts';
-import { aptInstall, hostPackagesLock } from './host-packages.ts';
+import { condaAdvice } from './conda.ts';
+import { aptInstall, hasApt, hostPackagesLock, requireApt } from './host-packages.ts';
 import { SetupError, progress } from './report.ts';
 import { runOrFail, runProgram } from './run-program.ts';
 import { whileLocked } from './setup-lock.ts';
 
 const sourceDirectory = join(packageRoot(), 'compute');
 const sourceFile = /\.(?:c|h|sql|control)$|^Makefile$/;
-const buildDeadlineMs = 10 * 60_000;
+const buildDeadlineMs = 20 * 60_000;
 const shownDigits = 12;
 /** Checked first: without them, the build fails with a misleading message about a missing directory. */
 const buildPrograms = ['make', 'gcc', 'mariadb_config'];
@@ -123,7 +125,7 @@ export async function stageExtension(postgres: PostgresInstallation, root: strin
 
 /** If the user has set an engines directory, nothing outside of it is changed. */
 async function mayChange(postgres: PostgresInstallation): Promise<boolean> {
-  if (isUnpacked(postgres)) return true;
+  if (isUnpacked(postgres) || isFromConda(postgres)) return true;
   if (process.env['KLUSTER_ENGINES'] !== undefined) return false;
   return access(dirname(await extensionBuildFile(postgres)), constants.W_OK).then(
     () => true,
@@ -152,9 +154,14 @@ async function sourceDigest(version: string): Promise<string> {
 
 /** Whether setup has unpacked it below an engines directory, with its headers. */
 function isUnpacked(postgres: PostgresInstallation): boolean {
-  const major = majorOf(postgres);
-  return postgres.directory.endsWith(join('/', unpackedPostgres(major), packagedPostgres(major)));
+  const inside = join('/', packagedPostgres(majorOf(postgres)));
+  const { directory } = postgres;
+  return directory.endsWith(inside) && buildName.test(basename(directory.slice(0, -inside.length)));
 }
+
+/** Such a build has its own compiler. */
+const isFromConda = ({ directory }: PostgresInstallation): boolean =>
+  buildName.test(basename(directory)) && isCondaEnvironment(directory);
 
 const buildPackages = (postgres: PostgresInstallation): readonly string[] => [
   ...(isUnpacked(postgres) ? [] : [`postgresql-server-dev-${String(majorOf(postgres))}`]),
@@ -167,16 +174,18 @@ const buildPackages = (postgres: PostgresInstallation): readonly string[] => [
 async function requireBuildTools(postgres: PostgresInstallation): Promise<void> {
   if (await hasBuildTools(postgres)) return;
   const names = buildPackages(postgres);
-  if (process.getuid?.() !== 0) {
+  if (process.getuid?.() !== 0 && (await hasApt())) {
     throw new SetupError(
       `the extension ${extensionName} cannot be built without ${names.join(', ')}`,
-      `An administrator has to run \`apt-get install ${names.join(' ')}\`.`,
+      `${condaAdvice} Or an administrator runs \`apt-get install ${names.join(' ')}\`.`,
     );
   }
+  await requireApt();
   await whileLocked(hostPackagesLock, () => aptInstall(names));
 }
 
-async function hasBuildTools(postgres: PostgresInstallation): Promise<boolean> {
+export async function hasBuildTools(postgres: PostgresInstallation): Promise<boolean> {
+  if (isFromConda(postgres)) return true;
   for (const program of buildPrograms) {
     const works = await runProgram([program, '--version']).then(
       ({ status }) => status === 0,
@@ -187,6 +196,8 @@ async function hasBuildTools(postgres: PostgresInstallation): Promise<boolean> {
     );
     if (!works) return false;
   }
+  // RPM systems have pg_config in the package of the headers.
+  if (!(await isProgram(join(postgres.directory, 'bin/pg_config')))) return false;
   const { stdout } = await runProgram([configProgram(postgres), '--pgxs']);
   return access(stdout.trim()).then(
     () => true,
@@ -229,7 +240,16 @@ const hostCompiler = ['CC=gcc', 'CFLAGS=-O2 -g -fno-strict-aliasing -fwrapv -fex
 
 async function make(build: string, postgres: PostgresInstallation, ...more: string[]): Promise<void> {
   const jobs = `--jobs=${String(availableParallelism())}`;
+  const { directory } = postgres;
+  const isConda = isFromConda(postgres);
   const compiler = isUnpacked(postgres) ? hostCompiler : [];
+  // Conda has MariaDB's library in a directory that PostgreSQL does not search. The string macros of its old C library
+  // cause false warnings.
+  const condaFlags = [
+    `PG_LDFLAGS=-Wl,-rpath,${join(directory, 'lib/mariadb')}`,
+    'COPT=-D__NO_STRING_INLINES',
+  ];
+  const environment = isConda ? { PATH: [join(directory, 'bin'), process.env['PATH']].join(delimiter) } : {};
   await runOrFail(
     [
       'make',
@@ -238,10 +258,13 @@ async function make(build: string, postgres: PostgresInstallation, ...more: stri
       `--directory=${build}`,
       `PG_CONFIG=${configProgram(postgres)}`,
       ...compiler,
+      ...(isConda ? condaFlags : []),
       ...more,
     ],
-    'Run `kluster setup --own-postgres`: it brings a PostgreSQL that the extension builds with. And please report this.',
-    { deadlineMs: buildDeadlineMs },
+    isConda
+      ? 'Check for a full disk, and run setup again. If it fails again, please report this.'
+      : 'Run `kluster setup --own-postgres` on Debian, or `kluster setup --conda`: both bring a PostgreSQL that the extension builds with. And please report this.',
+    { deadlineMs: buildDeadlineMs, environment },
   );
 }
 

@@ -1,38 +1,32 @@
-import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import { findEtcd, type EtcdInstallation } from '../../base/engines/installation/etcd-installation.ts';
-import { isDirectory, printedVersion } from '../../base/system/programs.ts';
-import { findVersion } from '../../base/engines/installation/engine-installation.ts';
+import { findEtcd, oldestEtcd } from '../../base/engines/installation/etcd-installation.ts';
 import { PrivateApt } from './private-apt.ts';
-import { flush, pointTo, unpack, whileFilling } from './private-prefix.ts';
-import { SetupError, progress } from './report.ts';
-import { ifInstalled } from '../../base/engines/installation/installation.ts';
+import { unpack } from './private-prefix.ts';
+import { progress } from './report.ts';
+import type { SingleProgram } from './single-program.ts';
 
 /** The stable releases of Debian have an older version or none. */
 const suite = 'sid';
-const neededBytes = 100 * 1024 * 1024;
+const serverPackage = 'etcd-server';
 
-export const presentEtcd = (): Promise<EtcdInstallation | undefined> => ifInstalled(findEtcd());
-
-/** Unpacks etcd below `engines`, unless a usable one exists. It only needs the host's C library. */
-export async function installEtcd(engines: string): Promise<EtcdInstallation> {
-  const present = await presentEtcd();
-  if (present !== undefined) return present;
-  return whileFilling({ engine: 'etcd', engines, neededBytes }, async (temporary) => {
-    progress(`downloading etcd from Debian ${suite} (about 12 MB)`);
+/** Debian's etcd only needs the host's C library. */
+export const etcd: SingleProgram = {
+  name: 'etcd',
+  title: 'etcd',
+  oldestVersion: oldestEtcd,
+  find: findEtcd,
+  // Another minor version converts the data, and needs all members to change in a certain order.
+  seriesOf: (version) => version.split('.').slice(0, 2).join('.'),
+  async fromDebian({ temporary }) {
     const apt = await PrivateApt.open(join(temporary, 'apt'), [suite]);
-    await apt.downloadAlone(['etcd-server']);
-    const prefix = await unpack(await apt.files(), temporary);
-    const printed = await printedVersion(join(prefix, 'usr/bin/etcd'), ['--version']);
-    const version = findVersion(printed, 'etcd Version: ');
-    if (version === undefined) {
-      throw new SetupError(`the etcd of Debian ${suite} says "${printed}"`, 'Report this.');
-    }
-    await flush(prefix);
-    const target = join(engines, `etcd-${version}`);
-    // Renamed last, so an incomplete one is never used.
-    if (!(await isDirectory(target))) await rename(prefix, target);
-    await pointTo(target, join(engines, 'etcd'), temporary);
-    return findEtcd();
-  });
-}
+    const offer = await apt.offer([serverPackage]);
+    return {
+      offer: { ...offer, packages: { [serverPackage]: offer.packages[serverPackage] ?? offer.version } },
+      async unpack() {
+        progress(`downloading etcd from Debian ${suite} (about 12 MB)`);
+        await apt.downloadAlone([serverPackage]);
+        return unpack(await apt.files(), temporary);
+      },
+    };
+  },
+};

@@ -1,5 +1,6 @@
-import { access } from 'node:fs/promises';
 import { newestPostgres, oldestPostgres } from '../../base/engines/installation/postgres-installation.ts';
+import { isProgram } from '../../base/system/programs.ts';
+import { condaAdvice } from './conda.ts';
 import { progress, SetupError } from './report.ts';
 import { runOrFail, runProgram } from './run-program.ts';
 
@@ -9,16 +10,18 @@ const aptDeadlineMs = 30 * 60_000;
 const aptAdvice =
   'Check the network and the package sources of this machine (`apt-get update`), then run setup again.';
 
-/** Only systems with apt get packages from setup. @throws SetupError on others */
+export const hasApt = (): Promise<boolean> => isProgram('/usr/bin/apt-get');
+
+export const mayInstallPackages = async (): Promise<boolean> => process.getuid?.() === 0 && hasApt();
+
+/** @throws SetupError on systems without apt */
 export async function requireApt(): Promise<void> {
-  await access('/usr/bin/apt-get').catch((error: unknown) => {
-    throw new SetupError(
-      'this system has no apt-get, so Kluster cannot install packages here',
-      'Install MySQL 8.4 or newer, PostgreSQL 15 to 18 with its server headers, MariaDB Connector/C with headers, gcc and make ' +
-        'yourself, in /usr or /usr/local.',
-      error,
-    );
-  });
+  if (await hasApt()) return;
+  throw new SetupError(
+    'this system has no apt-get, so Kluster cannot install packages here',
+    `${condaAdvice} Or install MySQL 8.4 or newer, PostgreSQL 15 to 18 with its server headers, MariaDB Connector/C with headers, gcc and make ` +
+      'yourself, in /usr or /usr/local.',
+  );
 }
 
 export async function updateLists(): Promise<void> {

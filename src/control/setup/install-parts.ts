@@ -1,6 +1,6 @@
 import { errorText, KlusterError } from '../../base/core/errors/kluster-error.ts';
 import type { Part } from './parts.ts';
-import { SetupError, progress } from './report.ts';
+import { SetupError, Unavailable, progress } from './report.ts';
 import { endInterruption, interruptPrograms } from './run-program.ts';
 
 type Installable = Omit<Part, 'present'> & Partial<Pick<Part, 'present'>>;
@@ -36,7 +36,8 @@ async function installPart(part: Installable, onlyMissing: boolean): Promise<boo
     progress(`${part.name}: ${await part.install()}`);
     return true;
   } catch (error) {
-    progress(`${part.name}: FAILED: ${errorText(error)}`);
+    const isLeftOut = error instanceof Unavailable && part.withoutIt !== undefined;
+    progress(`${part.name}: ${isLeftOut ? 'not installed' : 'FAILED'}: ${errorText(error)}`);
     if (error instanceof SetupError) progress(`  ${error.advice}`);
     else if (error instanceof KlusterError) progress(`  ${error.hint}`);
     if (part.withoutIt !== undefined) progress(`  ${part.withoutIt}`);

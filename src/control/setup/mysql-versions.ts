@@ -1,20 +1,25 @@
-import { lstat, rename, symlink } from 'node:fs/promises';
+import { lstat, realpath, rename, symlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { errorText } from '../../base/core/errors/kluster-error.ts';
 import { versionToRun } from '../../base/core/versions/mysql-versions.ts';
 import { matchesVersion } from '../../base/core/versions/version-order.ts';
 import {
   findEachMysql,
+  findMysql,
   ifInstalled,
   type MysqlInstallation,
 } from '../../base/engines/installation/installation.ts';
-import { mysqlIn, mysqlVersionsIn } from '../../base/engines/installation/mysql-installation.ts';
+import {
+  mysqlIn,
+  mysqlVersionsIn,
+  systemMysqlObstacle,
+} from '../../base/engines/installation/mysql-installation.ts';
 import { engineUser } from '../../base/system/engine-user.ts';
 import { findByPath } from '../../base/system/process-identity.ts';
 import { runProgram } from '../../base/system/run-program.ts';
-import { placeFor, requireComplete } from './mysql.ts';
+import { requireComplete } from './mysql-parts.ts';
 import { whileFilling } from './private-prefix.ts';
-import { SetupError } from './report.ts';
+import { SetupError, progress } from './report.ts';
 
 /** Versions of MySQL that setup has not fetched itself, and the removal of versions. */
 
@@ -50,7 +55,9 @@ export async function registerMysql(engines: string, given: string): Promise<Mys
   });
   await requireComplete(mysql);
   await requireStartable(mysql);
-  return whileFilling({ engine: 'MySQL', engines, neededBytes: 0 }, async (temporary) => {
+  const obstacle = mysql.directory === '/usr' ? await systemMysqlObstacle() : undefined;
+  if (obstacle !== undefined) progress(`its servers will probably not start: ${obstacle}`);
+  return whileFilling({ title: 'MySQL', engines, neededBytes: 0 }, async ({ temporary }) => {
     const same = (await findEachMysql()).find(({ version }) => version === mysql.version);
     if (same?.directory === mysql.directory) return mysql;
     if (same !== undefined) {
@@ -65,6 +72,13 @@ export async function registerMysql(engines: string, given: string): Promise<Mys
     await rename(link, await placeFor(engines, mysql.version));
     return mysql;
   });
+}
+
+/** The name of a version. A link of an earlier registration may have it, if that installation was updated in its place. */
+async function placeFor(engines: string, version: string): Promise<string> {
+  const place = join(engines, `mysql-${version}`);
+  const there = await ifInstalled(findMysql({ directory: place }));
+  return there === undefined || there.version === version ? place : `${place}.${String(Date.now())}`;
 }
 
 /** A directory below /root works for setup, but not for the servers. */
@@ -91,7 +105,7 @@ export async function removeMysql(
   wanted: string,
   users: () => Promise<readonly MysqlUser[]>,
 ): Promise<MysqlInstallation> {
-  return whileFilling({ engine: 'MySQL', engines, neededBytes: 0 }, async (temporary) => {
+  return whileFilling({ title: 'MySQL', engines, neededBytes: 0 }, async ({ temporary }) => {
     const installed = await findEachMysql();
     const mysql = onlyMatch(installed, wanted);
     const entries = await entriesOf(engines, mysql);
@@ -100,7 +114,8 @@ export async function removeMysql(
         'Remove its packages or its directory yourself, when `kluster setup --check` calls it unused.';
       throw new SetupError(`setup has not installed MySQL ${mysql.version} in ${mysql.directory}`, advice);
     }
-    requireUnused(mysql, installed, await users());
+    const directories = await Promise.all(entries.map((entry) => realpath(entry)));
+    requireUnused(mysql, installed, await users(), new Set(directories));
     // The temporary directory is deleted afterwards. So agents never find half of an installation.
     for (const [index, entry] of entries.entries()) await rename(entry, join(temporary, String(index)));
     return mysql;
@@ -118,11 +133,11 @@ function onlyMatch(installed: readonly MysqlInstallation[], wanted: string): Mys
   );
 }
 
-/** The names in the engines directory that lead to an installation, the links first. */
-async function entriesOf(engines: string, { directory }: MysqlInstallation): Promise<readonly string[]> {
+/** The names in the engines directory that lead to a version, also to its replaced builds; the links first. */
+async function entriesOf(engines: string, { version }: MysqlInstallation): Promise<readonly string[]> {
   const entries: string[] = [];
   for (const entry of [join(engines, 'mysql'), ...(await mysqlVersionsIn(engines))]) {
-    if ((await ifInstalled(mysqlIn(entry)))?.directory !== directory) continue;
+    if ((await ifInstalled(mysqlIn(entry)))?.version !== version) continue;
     if ((await lstat(entry)).isSymbolicLink()) entries.unshift(entry);
     else entries.push(entry);
   }
@@ -133,8 +148,11 @@ function requireUnused(
   mysql: MysqlInstallation,
   installed: readonly MysqlInstallation[],
   users: readonly MysqlUser[],
+  directories: ReadonlySet<string>,
 ): void {
-  const processes = findByPath(mysql.directory).map(({ pid }) => `process ${String(pid)}`);
+  const processes = [...directories]
+    .flatMap((directory) => findByPath(directory))
+    .map(({ pid }) => `process ${String(pid)}`);
   const names = usersOf(mysql, installed, users);
   if (names.length > 0 || processes.length > 0) {
     throw new SetupError(

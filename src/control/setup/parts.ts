@@ -1,13 +1,19 @@
 import { lookUpUser } from '../../base/system/engine-user.ts';
-import { enginesDirectory, findEachPostgres } from '../../base/engines/installation/installation.ts';
+import {
+  enginesDirectory,
+  findEachPostgres,
+  ifInstalled,
+} from '../../base/engines/installation/installation.ts';
 import { engineKinds } from '../../base/engines/registry.ts';
 import { installExtension, presentExtension } from './compute-extension.ts';
+import { installCondaPostgres } from './conda-postgres.ts';
 import { makeEngineUser } from './engine-user.ts';
-import { installEtcd, presentEtcd } from './etcd.ts';
-import { installMysql, presentMysql } from './mysql.ts';
+import { etcd } from './etcd.ts';
+import { installMysql, presentMysql, updateMysql } from './mysql.ts';
 import { registerMysql } from './mysql-versions.ts';
-import { installPgbouncer, presentPgbouncer } from './pgbouncer.ts';
-import { installPostgres, newestPresentPostgres, presentPostgres } from './postgres.ts';
+import { pgbouncer } from './pgbouncer.ts';
+import { extensiblePostgres, installPostgres, newestPresentPostgres, updateOwnPostgres } from './postgres.ts';
+import { installSingleProgram, type SingleProgram } from './single-program.ts';
 import { unpackPostgres } from './unpacked-postgres.ts';
 
 export interface PartState {
@@ -54,11 +60,11 @@ const postgres: Part = {
       ? { isComplete: false, text: 'missing, or older than what this system offers' }
       : stateOf(present);
   },
-  install: async () => describeEngine(await installPostgres()),
+  install: async () => describeEngine(await installPostgres(enginesDirectory())),
 };
 
 /** At a start, newer versions are not searched, because apt needs a second for this. */
-const anyPostgres: Part = { ...postgres, present: async () => stateOf(await presentPostgres()) };
+const anyPostgres: Part = { ...postgres, present: async () => stateOf(await extensiblePostgres()) };
 
 /** Replaces the system's PostgreSQL. */
 const ownPostgres: Part = {
@@ -66,6 +72,19 @@ const ownPostgres: Part = {
   present: () => Promise.resolve({ isComplete: false, text: 'would be unpacked again' }),
   install: async () => describeEngine(await unpackPostgres(enginesDirectory())),
 };
+
+function wishedPostgres({ ownPostgres: isOwn, conda, mysql, update }: SetupWish): Part {
+  if (isOwn === true) return ownPostgres;
+  const isFromConda = conda === true && mysql === undefined;
+  return {
+    ...postgres,
+    async install() {
+      const engines = enginesDirectory();
+      if (update === true) await updateOwnPostgres(engines);
+      return describeEngine(await (isFromConda ? installCondaPostgres(engines) : installPostgres(engines)));
+    },
+  };
+}
 
 const extension: Part = {
   name: 'extension of PostgreSQL',
@@ -80,47 +99,41 @@ const extension: Part = {
 export interface SetupWish {
   /** Unpacks PostgreSQL from Debian's packages into the engines directory, also if it exists already. */
   readonly ownPostgres?: boolean;
+  /** Takes PostgreSQL and MySQL from conda-forge, also if the machine has others. With `mysql` only MySQL. */
+  readonly conda?: boolean;
   readonly update?: boolean;
   readonly mysql?: string;
   readonly mysqlFrom?: string;
 }
 
-const mysql = ({ update, mysql: version, mysqlFrom }: SetupWish): Part => ({
+const mysql = ({ update, conda, mysql: version, mysqlFrom }: SetupWish): Part => ({
   name: 'MySQL',
   present: async () => stateOf(await presentMysql()),
   async install() {
     const engines = enginesDirectory();
     if (mysqlFrom !== undefined) return describeEngine(await registerMysql(engines, mysqlFrom));
-    const usual = update === true ? 'offered' : 'any';
-    return describeEngine(await installMysql(engines, version === undefined ? usual : { version }));
+    const source = conda === true ? 'conda-forge' : undefined;
+    if (update === true) return describeEngine(await updateMysql(engines, source));
+    const usual = conda === true ? 'offered' : 'any';
+    return describeEngine(await installMysql(engines, version === undefined ? usual : { version }, source));
   },
 });
 
-/** The managers of an installation elect their leader with it. */
-const etcd: Part = {
-  name: 'etcd',
-  present: async () => stateOf(await presentEtcd()),
-  install: async () => describeEngine(await installEtcd(enginesDirectory())),
-};
+const single = (program: SingleProgram, { update }: SetupWish): Part => ({
+  name: program.title,
+  present: async () => stateOf(await ifInstalled(program.find())),
+  install: async () =>
+    describeEngine(await installSingleProgram(program, enginesDirectory(), update === true)),
+});
 
-const pgbouncer: Part = {
-  name: 'PgBouncer',
-  present: async () => stateOf(await presentPgbouncer()),
-  install: async () => describeEngine(await installPgbouncer(enginesDirectory())),
-  withoutIt: 'Only clusters with poolers need it.',
-};
-
-export function allParts(options: SetupWish): readonly Part[] {
-  const withoutEtcd = 'Only an installation with several managers needs it.';
-  return [
-    ...users,
-    options.ownPostgres === true ? ownPostgres : postgres,
-    extension,
-    mysql(options),
-    { ...etcd, withoutIt: withoutEtcd },
-    pgbouncer,
-  ];
-}
+export const allParts = (options: SetupWish): readonly Part[] => [
+  ...users,
+  wishedPostgres(options),
+  extension,
+  mysql(options),
+  { ...single(etcd, options), withoutIt: 'Only an installation with several managers needs it.' },
+  { ...single(pgbouncer, options), withoutIt: 'Only clusters with poolers need it.' },
+];
 
 /** Engines named in the configuration of a home; setup does not change them. */
 export interface NamedEngines {
@@ -140,5 +153,5 @@ export async function partsOfMachine(named: NamedEngines): Promise<readonly Part
   ];
 }
 
-/** Everything that a machine needs to run one of several managers. */
-export const partsOfGroup: readonly Part[] = [etcd];
+/** Everything that a machine needs to run one of several managers, who elect their leader with etcd. */
+export const partsOfGroup: readonly Part[] = [single(etcd, {})];

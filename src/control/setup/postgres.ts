@@ -10,10 +10,22 @@ import {
   newestPostgres,
   oldestPostgres,
 } from '../../base/engines/installation/postgres-installation.ts';
-import { aptInstall, hostPackagesLock, newestOffered, updateLists } from './host-packages.ts';
+import { installedExtension } from '../../base/engines/installation/postgres-extension.ts';
+import { latestOfEach, ownBuilds } from './builds.ts';
+import { hasBuildTools } from './compute-extension.ts';
+import { Conda, condaAdvice } from './conda.ts';
+import { installCondaPostgres } from './conda-postgres.ts';
+import {
+  aptInstall,
+  hostPackagesLock,
+  mayInstallPackages,
+  newestOffered,
+  updateLists,
+} from './host-packages.ts';
 import { SetupError } from './report.ts';
 import { runProgram } from './run-program.ts';
 import { whileLocked } from './setup-lock.ts';
+import { updateUnpackedPostgres } from './unpacked-postgres.ts';
 
 /**
  * Read by postgresql-common when a server package is installed. Our file exists only during the installation.
@@ -23,25 +35,56 @@ const noClusterFile = '/etc/postgresql-common/createcluster.d/zz-kluster-setup.c
 /** The PostgreSQL that agents use, or undefined if there is none. */
 export const presentPostgres = (): Promise<PostgresInstallation | undefined> => ifInstalled(findPostgres());
 
+/** The same, or undefined if only a PostgreSQL from conda-forge can get the extension here. */
+export async function extensiblePostgres(): Promise<PostgresInstallation | undefined> {
+  const present = await presentPostgres();
+  if (present === undefined || (await mayInstallPackages()) || (await Conda.find()) === undefined)
+    return present;
+  const isExtensible = (await installedExtension(present)) !== undefined || (await hasBuildTools(present));
+  return isExtensible ? present : undefined;
+}
+
 /**
  * The same, or undefined if this system offers a newer major version, which setup then installs in addition.
  */
 export async function newestPresentPostgres(): Promise<PostgresInstallation | undefined> {
-  const present = await presentPostgres();
+  const present = await extensiblePostgres();
   if (present === undefined || process.getuid?.() !== 0) return present;
   const offered = newestOffered(await knownPackages()) ?? 0;
   return offered > majorOf(present) ? undefined : present;
 }
 
-/** Installs the newest PostgreSQL of this system with apt-get, if necessary beside an older one. */
-export async function installPostgres(): Promise<PostgresInstallation> {
+/** Installs the newest PostgreSQL of this system with apt-get, if necessary beside an older one; else that of conda-forge. */
+export async function installPostgres(engines: string): Promise<PostgresInstallation> {
   const present = await newestPresentPostgres();
   if (present !== undefined) return present;
-  requireRoot();
+  const mayInstall = await mayInstallPackages();
+  const major = mayInstall ? await offeredMajor() : undefined;
+  if (major !== undefined) return installPackage(major);
+  if ((await Conda.find()) !== undefined) return installCondaPostgres(engines);
+  const versions = `${oldestPostgres} to ${newestPostgres}`;
+  throw new SetupError(
+    mayInstall
+      ? `apt knows no PostgreSQL ${versions}`
+      : 'PostgreSQL is missing, and setup installs packages only as root, with apt',
+    `${condaAdvice} Or install PostgreSQL ${versions} with its server headers, MariaDB Connector/C with headers, gcc and make yourself. ` +
+      'On Debian, `kluster setup --own-postgres` also works without root.',
+  );
+}
+
+/** Gives each PostgreSQL in the engines directory its present packages. Those of the system are left to the system. */
+export async function updateOwnPostgres(engines: string): Promise<void> {
+  for (const build of latestOfEach(await ownBuilds(engines, 'postgres'))) {
+    if (build.source === 'debian') await updateUnpackedPostgres(engines, build);
+    else await installCondaPostgres(engines, Number(build.version));
+  }
+}
+
+async function installPackage(major: number): Promise<PostgresInstallation> {
   return whileLocked(hostPackagesLock, async () => {
     const meanwhile = await newestPresentPostgres();
     if (meanwhile !== undefined) return meanwhile;
-    await installPackages();
+    await withoutMainCluster(() => aptInstall([`postgresql-${major}`]));
     const installed = await presentPostgres();
     if (installed === undefined) {
       throw new SetupError(
@@ -53,28 +96,11 @@ export async function installPostgres(): Promise<PostgresInstallation> {
   });
 }
 
-function requireRoot(): void {
-  if (process.getuid?.() === 0) return;
-  throw new SetupError(
-    'PostgreSQL is missing',
-    'An administrator has to run `kluster setup`, or install PostgreSQL; ' +
-      'or run `kluster setup --own-postgres` with KLUSTER_ENGINES set to a directory of yours.',
-  );
-}
-
-async function installPackages(): Promise<void> {
-  let major = newestOffered(await knownPackages());
-  if (major === undefined) {
-    await updateLists();
-    major = newestOffered(await knownPackages());
-  }
-  if (major === undefined) {
-    throw new SetupError(
-      `apt knows no package postgresql-${oldestPostgres} to postgresql-${newestPostgres}`,
-      'Run `kluster setup --own-postgres`: it takes PostgreSQL from Debian, outside of the packages of this system.',
-    );
-  }
-  await withoutMainCluster(() => aptInstall([`postgresql-${major}`]));
+async function offeredMajor(): Promise<number | undefined> {
+  const known = newestOffered(await knownPackages());
+  if (known !== undefined) return known;
+  await whileLocked(hostPackagesLock, updateLists);
+  return newestOffered(await knownPackages());
 }
 
 /** Empty on a system without apt. */

@@ -1,11 +1,12 @@
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { Offer } from './builds.ts';
+import { condaAdvice } from './conda.ts';
 import { debianMirror, type SourceFile } from './debian-mirror.ts';
-import { requireApt } from './host-packages.ts';
+import { hasApt, requireApt } from './host-packages.ts';
 import { SetupError } from './report.ts';
 import { runOrFail, runProgram } from './run-program.ts';
 
-const hostSources = '/etc/apt';
 const debianKeyrings = [
   '/usr/share/keyrings/debian-archive-keyring.gpg',
   '/usr/share/keyrings/debian-archive-keyring.pgp',
@@ -52,10 +53,16 @@ export class PrivateApt {
     return (await runOrFail(query, networkAdvice)).split('\n');
   }
 
-  /** The version that `download` would fetch, without Debian's revision; undefined if there is no such package. */
-  async offeredVersion(name: string): Promise<string | undefined> {
-    const printed = await runOrFail(['apt-cache', ...this.#options, 'policy', name], networkAdvice);
-    return /Candidate: (?:\d+:)?(\d+(?:\.\d+)+)/.exec(printed)?.[1];
+  /** What `download` would fetch. The version is that of the first package, without Debian's revision. */
+  async offer(names: readonly [string, ...string[]]): Promise<Offer> {
+    const simulation = ['--simulate', '--no-install-recommends', 'install', ...names];
+    const printed = await runOrFail(['apt-get', ...this.#options, ...simulation], networkAdvice);
+    const packages = Object.fromEntries(
+      [...printed.matchAll(/^Inst (\S+) \((\S+)/gm)].map(([, name = '', version = '']) => [name, version]),
+    );
+    const version = /^(?:\d+:)?(\d+(?:\.\d+)+)/.exec(packages[names[0]] ?? '')?.[1];
+    if (version === undefined) throw new SetupError(`apt names no version of ${names[0]}`, 'Report this.');
+    return { source: 'debian', version, packages };
   }
 
   /** Downloads packages with their dependencies. */
@@ -151,21 +158,28 @@ export async function codenameOfThisMachine(): Promise<string | undefined> {
   return /^VERSION_CODENAME="?([\w.-]+)"?$/m.exec(await readFile('/etc/os-release', 'utf8'))?.[1];
 }
 
-export async function mirrorOfThisMachine(): Promise<string> {
+/** Undefined on other systems than Debian. The mirrors of Ubuntu look alike, but do not have Debian's suites. */
+async function findMirror(): Promise<string | undefined> {
+  if (!(await hasApt())) return undefined;
+  if (/^ID(?:_LIKE)?=.*ubuntu/m.test(await readFile('/etc/os-release', 'utf8'))) return undefined;
   const codename = await codenameOfThisMachine();
-  const mirror = codename === undefined ? undefined : debianMirror(await hostSourceFiles(), codename);
-  if (mirror === undefined) {
-    const where = `apt's sources in ${hostSources} name no mirror of Debian ${codename ?? '(of an unknown release)'}`;
-    throw new SetupError(
-      where,
-      'Setup brings engines from Debian only. On another system install MySQL 8.4 or newer yourself; ' +
-        'it is found in /usr, /usr/local and /usr/local/mysql, and `kluster setup --mysql-from DIRECTORY` registers other places.',
-    );
-  }
-  return mirror;
+  return codename === undefined ? undefined : debianMirror(await hostSourceFiles(), codename);
+}
+
+export const isDebian = async (): Promise<boolean> => (await findMirror()) !== undefined;
+
+export async function mirrorOfThisMachine(): Promise<string> {
+  const mirror = await findMirror();
+  if (mirror !== undefined) return mirror;
+  throw new SetupError("apt's sources name no mirror of Debian for the release of this system", condaAdvice);
 }
 
 async function hostSourceFiles(): Promise<SourceFile[]> {
+  const printed = await runOrFail(
+    ['apt-config', 'shell', 'ETC', 'Dir::Etc/d'],
+    'Repair the settings of apt.',
+  );
+  const hostSources = /'(.*)'/.exec(printed)?.[1] ?? '/etc/apt';
   const parts = join(hostSources, 'sources.list.d');
   const names = await readdir(parts).catch(() => []);
   const used = names.filter((name) => name.endsWith('.list') || name.endsWith('.sources')).toSorted();

@@ -11,6 +11,7 @@ import {
   symlink,
 } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
+import { everyBuildIn } from '../../base/engines/installation/builds.ts';
 import { SetupError, progress } from './report.ts';
 import { runOrFail } from './run-program.ts';
 import { whileLocked } from './setup-lock.ts';
@@ -18,22 +19,26 @@ import { whileLocked } from './setup-lock.ts';
 const temporaryName = '.installing-';
 const extractDeadlineMs = 5 * 60_000;
 
-interface Filling {
-  /** For messages. */
-  readonly engine: string;
+interface Room {
+  /** Of the engine, for messages. */
+  readonly title: string;
   /** The directory that contains all prefixes. */
   readonly engines: string;
   readonly neededBytes: number;
 }
 
+export interface Filling extends Room {
+  readonly temporary: string;
+  /** The open file of the lock. */
+  readonly lock: number;
+}
+
 /** Runs `work` with a temporary directory beside the prefixes, while no other setup changes them. */
-export async function whileFilling<T>(
-  { engine, engines, neededBytes }: Filling,
-  work: (temporary: string) => Promise<T>,
-): Promise<T> {
+export async function whileFilling<T>(room: Room, work: (filling: Filling) => Promise<T>): Promise<T> {
+  const { title, engines, neededBytes } = room;
   const notWritable = (cause: unknown): SetupError => {
     const advice = 'Run `kluster setup` as root, or set KLUSTER_ENGINES to a directory of yours.';
-    return new SetupError(`${engines}, the place for ${engine}, cannot be written`, advice, cause);
+    return new SetupError(`${engines}, the place for ${title}, cannot be written`, advice, cause);
   };
   try {
     await mkdir(engines, { recursive: true, mode: 0o755 });
@@ -41,13 +46,13 @@ export async function whileFilling<T>(
   } catch (error) {
     throw notWritable(error);
   }
-  return whileLocked(join(engines, '.setup.lock'), async () => {
+  return whileLocked(join(engines, '.setup.lock'), async (lock) => {
     await removeLeftovers(engines);
-    await requireSpace(engines, engine, neededBytes);
+    await requireSpace(engines, title, neededBytes);
     const temporary = await mkdtemp(join(engines, temporaryName));
     try {
       await chmod(temporary, 0o755);
-      return await work(temporary);
+      return await work({ ...room, temporary, lock });
     } finally {
       await rm(temporary, { recursive: true, force: true });
     }
@@ -56,9 +61,11 @@ export async function whileFilling<T>(
 
 async function removeLeftovers(engines: string): Promise<void> {
   const names = await readdir(engines);
-  for (const name of names.filter((entry) => entry.startsWith(temporaryName))) {
-    progress(`removing what an interrupted setup left: ${join(engines, name)}`);
-    await rm(join(engines, name), { recursive: true, force: true });
+  const temporary = names.filter((name) => name.startsWith(temporaryName)).map((name) => join(engines, name));
+  const incomplete = (await everyBuildIn(engines)).filter(({ isComplete }) => !isComplete);
+  for (const path of [...temporary, ...incomplete.map((build) => build.path)]) {
+    progress(`removing what an interrupted setup left: ${path}`);
+    await rm(path, { recursive: true, force: true });
   }
 }
 

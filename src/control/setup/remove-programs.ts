@@ -22,7 +22,7 @@ import { progress } from './report.ts';
 
 /** Everything that setup creates in the engines directory, also for tests or when it was interrupted. */
 const ownEntry =
-  /^(?:(?:mysql|etcd|postgres|pgbouncer)(?:-[\d.]+)?|test-tools|\.setup\.lock|\.installing-.*)$/;
+  /^(?:(?:mysql|etcd|postgres|pgbouncer)(?:-[\d.]+(?:-build\d+)?)?|test-tools|\.setup\.lock|\.installing-.*)$/;
 
 /**
  * Everything that `kluster setup` has installed and that this user can remove, except packages of the system: other

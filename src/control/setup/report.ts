@@ -9,6 +9,9 @@ export class SetupError extends Error {
   }
 }
 
+/** No source of this machine has the program. Setup itself works. */
+export class Unavailable extends SetupError {}
+
 /** Prints a line about the progress. */
 export function progress(line: string): void {
   process.stderr.write(`setup: ${line}\n`);

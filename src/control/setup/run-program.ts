@@ -86,25 +86,33 @@ export async function runOrFail(
   options: RunOptions = {},
 ): Promise<string> {
   const result = await runProgram(command, options);
-  if (result.status !== 0) {
-    const printed = withoutPasswords(`${result.stdout}\n${result.stderr}`.trim());
-    const file = join(await mkdtemp(join(tmpdir(), 'kluster-setup-')), `${basename(command[0])}.log`);
-    await writeFile(file, `${command.join(' ')}\n${printed}\n`, { mode: 0o600 });
-    throw new SetupError(
-      `${command[0]} failed with status ${result.status}: ${firstError(printed)} (all that it printed is in ${file})`,
-      advice,
-    );
-  }
+  if (result.status !== 0) throw await failureOf(command, result, advice);
   return result.stdout;
 }
 
-/** apt prints the addresses of mirrors, which may contain a password. */
-function withoutPasswords(text: string): string {
-  return text.replaceAll(/:\/\/[^/@\s]+@/g, '://');
+/** The error of `runOrFail`. */
+export async function failureOf(
+  command: readonly [file: string, ...args: string[]],
+  result: ProgramResult,
+  advice: string,
+): Promise<SetupError> {
+  const printed = withoutPasswords(`${result.stdout}\n${result.stderr}`.trim());
+  const file = join(await mkdtemp(join(tmpdir(), 'kluster-setup-')), `${basename(command[0])}.log`);
+  await writeFile(file, `${command.join(' ')}\n${printed}\n`, { mode: 0o600 });
+  return new SetupError(
+    `${command[0]} failed with status ${result.status}: ${firstError(printed)} (all that it printed is in ${file})`,
+    advice,
+  );
 }
 
-/** The start of error lines of compilers, make, apt and dpkg. Later lines are mostly consequences. */
-const errorLine = /(?:^|[\s:])(?:fatal )?error:|^(?:E|Err:\d+|dpkg|make(?:\[\d+\])?): |^Err:/i;
+/** apt and conda print the addresses of mirrors, which may contain a password or a token. */
+function withoutPasswords(text: string): string {
+  return text.replaceAll(/:\/\/[^/@\s]+@/g, '://').replaceAll(/\/t\/[\w-]+\//g, '/');
+}
+
+/** The start of error lines of compilers, make, apt, dpkg and conda. Later lines are mostly consequences. */
+const errorLine =
+  /(?:^|[\s:])(?:fatal )?error:|^(?:E|Err:\d+|dpkg|make(?:\[\d+\])?): |^Err:|^critical |^Conda\w*Error|^"message":/i;
 
 /** The first error in the output of a program, or its last line if no line looks like an error. */
 export function firstError(printed: string): string {

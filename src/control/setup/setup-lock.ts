@@ -8,7 +8,7 @@ const waitSeconds = 1200;
  * Holds the lock file while `work` runs, so that two setups do not install the same thing. The kernel's lock
  * (flock(2)) belongs to the open file and ends with this process.
  */
-export async function whileLocked<T>(file: string, work: () => Promise<T>): Promise<T> {
+export async function whileLocked<T>(file: string, work: (descriptor: number) => Promise<T>): Promise<T> {
   const handle = await open(file, 'a', 0o644);
   try {
     if (!(await lock(handle, 0))) {
@@ -20,7 +20,7 @@ export async function whileLocked<T>(file: string, work: () => Promise<T>): Prom
         );
       }
     }
-    return await work();
+    return await work(handle.fd);
   } finally {
     await handle.close();
   }

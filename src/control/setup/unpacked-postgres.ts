@@ -1,14 +1,15 @@
 import { open, readdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import { unlessMissing } from '../../base/core/errors/has-code.ts';
 import {
   packagedPostgres,
   postgresIn,
-  unpackedPostgres,
+  postgresOfBuild,
   type PostgresInstallation,
 } from '../../base/engines/installation/postgres-installation.ts';
+import { addBuild, firstPlace, isOutdated, moveToBuild, type OwnBuild } from './builds.ts';
+import { installExtensionInto } from './compute-extension.ts';
 import { PrivateApt } from './private-apt.ts';
-import { findLoader, flush, unpack, whileFilling } from './private-prefix.ts';
+import { findLoader, unpack, whileFilling, type Filling } from './private-prefix.ts';
 import { newestOffered } from './host-packages.ts';
 import { SetupError, progress } from './report.ts';
 import { runOrFail } from './run-program.ts';
@@ -36,8 +37,7 @@ const elfMagic = Buffer.from('\u007fELF');
  * @param wanted another major version than the newest one
  */
 export async function unpackPostgres(engines: string, wanted?: number): Promise<PostgresInstallation> {
-  return whileFilling({ engine: 'PostgreSQL', engines, neededBytes }, async (temporary) => {
-    const apt = await PrivateApt.open(join(temporary, 'apt'), suites, notNeeded);
+  return withApt(engines, async (apt, filling) => {
     const major = wanted ?? newestOffered(await apt.packagesNamed('postgresql-'));
     if (major === undefined) {
       throw new SetupError(
@@ -45,18 +45,54 @@ export async function unpackPostgres(engines: string, wanted?: number): Promise<
         'Install PostgreSQL yourself.',
       );
     }
-    progress(`downloading PostgreSQL ${major} from Debian`);
-    await apt.download([`postgresql-${major}`, 'libmariadb3', 'patchelf']);
-    // Without dependencies: the host's compiler is used, and bitcode is not needed.
-    await apt.downloadAlone([`postgresql-server-dev-${major}`]);
-    const prefix = await unpack(await apt.files(), temporary);
-    const target = join(engines, unpackedPostgres(major));
-    await useOwnLibraries(prefix, target, major);
-    await flush(prefix);
-    await unlessMissing(rename(target, join(temporary, 'replaced')));
-    await rename(prefix, target);
-    return postgresIn(join(target, packagedPostgres(major)));
+    return unpackMajor(apt, major, filling);
   });
+}
+
+/** Unpacks a PostgreSQL of `unpackPostgres` again, if Debian has newer packages for it. */
+export async function updateUnpackedPostgres(engines: string, build: OwnBuild): Promise<void> {
+  await withApt(engines, async (apt, filling) => {
+    const major = Number(build.version);
+    const packages = packagesOf(major);
+    if (!(await apt.packagesNamed('postgresql-')).includes(packages[0]))
+      progress(`${build.path} gets no fixes, because Debian has no PostgreSQL ${major} any more`);
+    else if (isOutdated(build, await apt.offer(packages))) await unpackMajor(apt, major, filling);
+  });
+}
+
+const packagesOf = (major: number) => [`postgresql-${major}`, 'libmariadb3', 'patchelf'] as const;
+
+function withApt<T>(engines: string, work: (apt: PrivateApt, filling: Filling) => Promise<T>): Promise<T> {
+  return whileFilling({ title: 'PostgreSQL', engines, neededBytes }, async (filling) =>
+    work(await PrivateApt.open(join(filling.temporary, 'apt'), suites, notNeeded), filling),
+  );
+}
+
+async function unpackMajor(
+  apt: PrivateApt,
+  major: number,
+  { engines, temporary }: Filling,
+): Promise<PostgresInstallation> {
+  const offer = await apt.offer(packagesOf(major));
+  progress(`downloading PostgreSQL ${major} from Debian`);
+  await apt.download(packagesOf(major));
+  // Without dependencies: the host's compiler is used, and bitcode is not needed.
+  await apt.downloadAlone([`postgresql-server-dev-${major}`]);
+  const prefix = await unpack(await apt.files(), temporary);
+  const place = { engine: 'postgres', version: String(major) };
+  const first = await firstPlace(engines, place);
+  if (first !== undefined) {
+    await useOwnLibraries(prefix, first, major);
+    await moveToBuild(engines, place, offer, prefix);
+    return postgresIn(postgresOfBuild({ ...place, path: first }));
+  }
+  const path = await addBuild(engines, place, offer, async (target) => {
+    await useOwnLibraries(prefix, target, major);
+    await rename(prefix, target);
+    // Compute nodes start with this build as soon as it is complete.
+    await installExtensionInto(await postgresIn(postgresOfBuild({ ...place, path: target })));
+  });
+  return postgresIn(postgresOfBuild({ ...place, path }));
 }
 
 /**

@@ -101,7 +101,7 @@ describe.skipIf(await isNewestPostgresUsed())('a new major version of PostgreSQL
     // Sets the time of its last change.
     await chmod(library, (await stat(library)).mode);
     const { notes } = await ground.done('update_cluster', { cluster_id: '1' });
-    expect(notes.join()).toContain('gets the installed extension on 2 nodes');
+    expect(notes.join()).toContain('gets the installed extension and libraries on 2 nodes');
     const pids = new Set([...before.comps, ...(await ground.cluster('1')).comps].map(({ pid }) => pid));
     expect(pids.size).toBe(4);
   });

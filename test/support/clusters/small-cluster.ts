@@ -4,6 +4,7 @@ import { pino } from 'pino';
 import type { Agent } from '../../../src/agent/agent.ts';
 import { Catalog } from '../../../src/control/catalog/catalog.ts';
 import { AgentClients } from '../../../src/base/client/agent-clients.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
 import type { Account, InstanceView } from '../../../src/base/core/agent-protocol.ts';
 import { instanceId, type ClusterId, type MachineId } from '../../../src/base/core/ids.ts';
 import type { MachineType } from '../../../src/base/core/model.ts';
@@ -198,7 +199,7 @@ async function build(place: SmallClusterPlace, cleanups: Cleanup[]): Promise<Sma
       workshop: () => Promise.resolve(instanceId('metadata')),
       instanceRecord: () => Promise.resolve(null),
       letGo: () => Promise.resolve(),
-      server: notHere,
+      server: () => Promise.reject(new KlusterError('metadata', 'no manager runs this server')),
       changeVersion: notHere,
       renewCertificate: () => Promise.resolve(),
     },

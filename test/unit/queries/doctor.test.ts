@@ -59,6 +59,25 @@ describe('the doctor', () => {
     );
   });
 
+  it.each([
+    ['/opt/mysql-9.0.0', []],
+    ['/opt/mysql-9.0.0-build2', ['libraries_replaced']],
+  ])('compares the program of a server with the build %s', (directory, names) => {
+    const build = { version: '9.0.0', directory };
+    const engines = { mysql: { ...build, installed: [build] } };
+    const started = { program: '/opt/mysql-9.0.0/bin/mysqld' };
+    const { notices } = compare(
+      withAgent(1, ({ answer }) => ({
+        answer: answer && {
+          ...answer,
+          engines,
+          instances: answer.instances.map((view) => ({ ...view, ...started })),
+        },
+      })),
+    );
+    expect(notices.map(({ what }) => what)).toEqual(names);
+  });
+
   it('reports what could not be checked', () => {
     const facts = withAgent(1, () => ({ answer: null, failure: 'connection refused' }));
     expect(compare(facts)).toEqual({

@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs';
-import { chmod, mkdir, readdir, rm, symlink, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { chmod, readdir, rm, symlink } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { findEachMysql } from '../../../src/base/engines/installation/installation.ts';
 import { installMysql } from '../../../src/control/setup/mysql.ts';
 import { registerMysql, removeMysql } from '../../../src/control/setup/mysql-versions.ts';
+import { mysqlFiles, writeFiles } from '../../support/update/package-sources.ts';
 import { ownDirectory } from '../../support/scratch.ts';
 
 let engines: string;
@@ -17,20 +18,10 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-const plugins = ['group_replication', 'mysql_clone', 'semisync_source', 'semisync_replica'];
-const files = [
-  ...['mysqld', 'mysql', 'mysqlbinlog', 'innochecksum'].map((name) => `bin/${name}`),
-  ...plugins.map((name) => `lib/plugin/${name}.so`),
-  'share/english/errmsg.sys',
-];
-
 /** The files of a tarball, whose programs only print a version. */
 async function unpack(version: string, place?: string): Promise<string> {
   const directory = place ?? (await ownDirectory());
-  for (const file of files.map((name) => join(directory, name))) {
-    await mkdir(dirname(file), { recursive: true });
-    await writeFile(file, `#!/bin/sh\necho 'mysqld  Ver ${version} for Linux'\n`, { mode: 0o755 });
-  }
+  await writeFiles(directory, mysqlFiles(version, ['bin', 'lib/plugin', 'share']));
   return directory;
 }
 

@@ -27,6 +27,7 @@ const allowed: Readonly<Record<string, string>> = {
   'base/engines/mysql/native-aio.ts': '/proc',
   'base/system/read-watch.ts': '/proc',
   'base/engines/installation/private-prefix.ts': 'an installed engine',
+  'base/engines/installation/apparmor.ts': 'settings of the system',
   'base/engines/installation/postgres-extension.ts': 'an installed engine',
   'agent/trust/read-keys.ts': 'the keys of the machine',
   'agent/epoch-guard.ts': "the agent's own state directory",

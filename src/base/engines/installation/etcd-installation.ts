@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
-import { enginesDirectory, firstUsable } from './installation.ts';
+import { enginesDirectory, firstUsable, type FindOptions } from './installation.ts';
 import { isProgram, printedVersion } from '../../system/programs.ts';
 import { isAtLeast } from '../../core/versions/version-order.ts';
 import { findVersion } from './engine-installation.ts';
@@ -14,7 +14,7 @@ export interface EtcdInstallation {
 }
 
 /** Older versions cannot add a member as a learner, which catches up first. */
-const oldestVersion = '3.5';
+export const oldestEtcd = '3.5';
 
 /** Turns off the comparison of a peer's address with its certificate. 3.5 knows only the old name, 3.7 only the new one. */
 export const anyPeerAddressFlag = (version: string): string =>
@@ -25,25 +25,27 @@ async function etcdIn(directory: string): Promise<EtcdInstallation> {
   if (!(await isProgram(program))) throw new KlusterError('engine_missing', `no etcd in ${directory}/bin`);
   const printed = await printedVersion(program, ['--version']);
   const version = findVersion(printed, 'etcd Version: ');
-  if (version === undefined || !isAtLeast(version, oldestVersion)) {
+  if (version === undefined || !isAtLeast(version, oldestEtcd)) {
     const [first = ''] = printed.split('\n');
     throw new KlusterError(
       'engine_missing',
-      `${program} says "${first}", but ${oldestVersion} or newer is needed`,
+      `${program} says "${first}", but ${oldestEtcd} or newer is needed`,
     );
   }
   return { version, directory, program };
 }
 
 /**
- * Finds etcd 3.5 or newer: the one installed by setup, otherwise the host's own.
+ * Finds etcd 3.5 or newer: in the given directory, otherwise the one installed by setup, otherwise the host's own.
  * @throws KlusterError engine_missing with each searched directory and the reason why it is not usable.
  */
-export async function findEtcd(): Promise<EtcdInstallation> {
-  const candidates = [join(enginesDirectory(), 'etcd', 'usr'), '/usr/local', '/usr'];
-  return firstUsable('etcd', candidates, etcdIn).catch((error: unknown) => {
-    throw new KlusterError('engine_missing', `several managers need etcd: ${errorText(error)}`, {
-      cause: error,
-    });
-  });
+export async function findEtcd({ directory }: FindOptions = {}): Promise<EtcdInstallation> {
+  const usual = [join(enginesDirectory(), 'etcd', 'usr'), '/usr/local', '/usr'];
+  return firstUsable('etcd', directory === undefined ? usual : [directory], etcdIn).catch(
+    (error: unknown) => {
+      throw new KlusterError('engine_missing', `several managers need etcd: ${errorText(error)}`, {
+        cause: error,
+      });
+    },
+  );
 }

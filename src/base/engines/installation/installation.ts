@@ -1,6 +1,15 @@
+import { existsSync, readdirSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
 import { compareVersions } from '../../core/versions/version-order.ts';
-import { mysqlCandidates, mysqlIn, mysqlVersionsIn, type MysqlInstallation } from './mysql-installation.ts';
+import {
+  mysqlCandidates,
+  mysqlIn,
+  mysqlVersionsIn,
+  unconfinedMysqlIn,
+  type MysqlInstallation,
+} from './mysql-installation.ts';
 import {
   originalPostgresCandidates,
   majorOf,
@@ -22,11 +31,19 @@ export interface FindOptions {
   readonly directory?: string;
 }
 
+const sharedEngines = '/opt/kluster/engines';
+
 /**
- * Engines that setup installs outside the host's system are in this directory; `KLUSTER_ENGINES` changes it.
+ * Engines that setup installs outside the host's system are in this directory; `KLUSTER_ENGINES` changes it. An ordinary user
+ * gets an own one if the machine has no shared one, and keeps it.
  */
 export function enginesDirectory(): string {
-  return process.env['KLUSTER_ENGINES'] ?? '/opt/kluster/engines';
+  const named = process.env['KLUSTER_ENGINES'];
+  if (named !== undefined) return named;
+  if (process.getuid?.() === 0) return sharedEngines;
+  const own = join(homedir(), '.local/share/kluster/engines');
+  const isFilled = existsSync(own) && readdirSync(own).some((name) => !name.startsWith('.'));
+  return isFilled || !existsSync(sharedEngines) ? own : sharedEngines;
 }
 
 /** The first usable installation. The error gives the reason for each candidate. */
@@ -52,11 +69,15 @@ async function mysqlPlaces({ directory }: FindOptions): Promise<readonly string[
   return [directory, ...(await mysqlVersionsIn(directory))];
 }
 
+const mysqlOpener = ({ directory }: FindOptions): typeof mysqlIn =>
+  directory === undefined ? unconfinedMysqlIn : mysqlIn;
+
 /** Every version of MySQL 8.4 or newer, the newest first. Of equal ones, that of setup comes before the host's own. */
 export async function findEachMysql(options: FindOptions = {}): Promise<readonly MysqlInstallation[]> {
   const found = new Map<string, MysqlInstallation>();
   const places = await mysqlPlaces(options);
-  for (const installation of await Promise.all(places.map((place) => ifInstalled(mysqlIn(place))))) {
+  const open = mysqlOpener(options);
+  for (const installation of await Promise.all(places.map((place) => ifInstalled(open(place))))) {
     if (installation !== undefined && !found.has(installation.version))
       found.set(installation.version, installation);
   }
@@ -69,7 +90,7 @@ export async function findEachMysql(options: FindOptions = {}): Promise<readonly
  */
 export async function findMysql(options: FindOptions = {}): Promise<MysqlInstallation> {
   const [newest] = await findEachMysql(options);
-  return newest ?? firstUsable('MySQL', await mysqlPlaces(options), mysqlIn);
+  return newest ?? firstUsable('MySQL', await mysqlPlaces(options), mysqlOpener(options));
 }
 
 /**

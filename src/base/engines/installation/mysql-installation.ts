@@ -2,6 +2,8 @@ import { readdir, realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
 import { isAtLeast } from '../../core/versions/version-order.ts';
+import { isMysqldConfined, localMysqldRules, mysqldProfile } from './apparmor.ts';
+import { buildsIn } from './builds.ts';
 import { findVersion, type EngineInstallation } from './engine-installation.ts';
 import { readPrivatePrefix, type PrivatePrefix } from './private-prefix.ts';
 import { firstHolding, isDirectory, knownVersion, programPath, programsIn } from '../../system/programs.ts';
@@ -19,19 +21,40 @@ export interface MysqlInstallation extends EngineInstallation {
   readonly messagesDirectory: string;
 }
 
-const oldestVersion = '8.4';
+export const oldestMysql = '8.4';
 const messagesOfEnglish = 'english/errmsg.sys';
 
-/** The entries `mysql-VERSION` of a directory: prefixes of setup, and its links to other installations. */
+/** The entries `mysql-VERSION` of a directory: builds of setup, the newest first, and its links to other installations. */
 export async function mysqlVersionsIn(directory: string): Promise<readonly string[]> {
-  const names = await readdir(directory).catch(() => []);
-  return names.filter((name) => /^mysql-\d+(?:\.\d+)+$/.test(name)).map((name) => join(directory, name));
+  return (await buildsIn(directory, 'mysql')).map(({ path }) => path);
 }
 
 /** The usual directories of MySQL. */
 export async function mysqlCandidates(engines: string): Promise<readonly string[]> {
-  const ofSetup = [join(engines, 'mysql'), ...(await mysqlVersionsIn(engines))];
-  return [...ofSetup, '/usr/local/mysql', '/usr/local', '/usr'];
+  return [
+    ...(await mysqlVersionsIn(engines)),
+    join(engines, 'mysql'),
+    '/usr/local/mysql',
+    '/usr/local',
+    '/usr',
+  ];
+}
+
+/** Why servers cannot run the MySQL of the system; undefined if nothing is known against it. */
+export async function systemMysqlObstacle(): Promise<string | undefined> {
+  if (!(await isMysqldConfined())) return undefined;
+  return `AppArmor does not let /usr/sbin/mysqld use the directories of Kluster (${mysqldProfile}): allow them in ${localMysqldRules}, or use another MySQL`;
+}
+
+/**
+ * Like `mysqlIn`, for a place that the user has not named.
+ * @throws KlusterError engine_missing
+ */
+export async function unconfinedMysqlIn(directory: string): Promise<MysqlInstallation> {
+  const mysql = await mysqlIn(directory);
+  const obstacle = directory === '/usr' ? await systemMysqlObstacle() : undefined;
+  if (obstacle !== undefined) throw new KlusterError('engine_missing', obstacle);
+  return mysql;
 }
 
 /**
@@ -46,9 +69,9 @@ export async function mysqlIn(directory: string): Promise<MysqlInstallation> {
   });
   const prefix = await readPrivatePrefix(real);
   const installation = prefix === undefined ? await ordinary(real) : await inPrefix(real, prefix);
-  if (!isAtLeast(installation.version, oldestVersion)) {
+  if (!isAtLeast(installation.version, oldestMysql)) {
     const found = `MySQL in ${directory} is version ${installation.version}`;
-    throw new KlusterError('engine_missing', `${found}, but ${oldestVersion} or newer is needed`);
+    throw new KlusterError('engine_missing', `${found}, but ${oldestMysql} or newer is needed`);
   }
   return installation;
 }

@@ -1,6 +1,7 @@
 import { readdir, realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
+import { buildsIn, isCondaEnvironment, type Build } from './builds.ts';
 import { findVersion, type EngineInstallation } from './engine-installation.ts';
 import {
   isDirectory,
@@ -30,34 +31,41 @@ export const unpackedPostgres = (major: number): string => `postgres-${String(ma
 /** Directory of a major version in these packages. */
 export const packagedPostgres = (major: number): string => `usr/lib/postgresql/${String(major)}`;
 
+/** The parent of `bin` in a build of setup. */
+export const postgresOfBuild = ({ path, version }: Pick<Build, 'path' | 'version'>): string =>
+  isCondaEnvironment(path) ? path : join(path, packagedPostgres(Number(version)));
+
 /** For example 17 for version 17.12. Data directories are compatible only within a major version. */
 export function majorOf({ version }: PostgresInstallation): number {
   return Number.parseInt(version, 10);
 }
 
 /**
- * The usual directories of PostgreSQL, newest version first. For the same major version, the copy made by
- * setup comes before the host's packages (Debian and RPM); source builds come last.
+ * The usual directories of PostgreSQL, newest version first. For the same major version, the builds of setup
+ * come first, then its copy, then the host's packages (Debian and RPM); source builds come last.
  */
 export async function postgresCandidates(engines: string): Promise<readonly string[]> {
   const copied = await majorsIn(join(engines, privatePostgres, 'usr/lib/postgresql'), /^(\d+)$/);
-  return [...newestFirst([...copied, ...(await packagedMajors(engines))]), ...sourceBuilds];
+  return [
+    ...newestFirst([...(await ownMajors(engines)), ...copied, ...(await packagedMajors())]),
+    ...sourceBuilds,
+  ];
 }
 
 /** The same without copies made by setup. */
 export async function originalPostgresCandidates(engines: string): Promise<readonly string[]> {
-  return [...newestFirst(await packagedMajors(engines)), ...sourceBuilds];
+  return [...newestFirst([...(await ownMajors(engines)), ...(await packagedMajors())]), ...sourceBuilds];
 }
 
 const sourceBuilds = ['/usr/local/pgsql', '/usr/local'];
 
-async function packagedMajors(engines: string): Promise<readonly Major[]> {
-  const unpacked = await majorsIn(engines, /^postgres-(\d+)$/);
+async function ownMajors(engines: string): Promise<readonly Major[]> {
+  const builds = await buildsIn(engines, 'postgres');
+  return builds.map((build) => ({ major: Number(build.version), directory: postgresOfBuild(build) }));
+}
+
+async function packagedMajors(): Promise<readonly Major[]> {
   return [
-    ...unpacked.map(({ major, directory }) => ({
-      major,
-      directory: join(directory, packagedPostgres(major)),
-    })),
     ...(await majorsIn('/usr/lib/postgresql', /^(\d+)$/)),
     ...(await majorsIn('/usr', /^pgsql-(\d+)$/)),
   ];

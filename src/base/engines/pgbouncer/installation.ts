@@ -11,7 +11,7 @@ import type { ProgramCommand } from '../../system/run-program.ts';
  * Older ones lose prepared statements when clients share a connection (before 1.21), and have no signal that ends them
  * at once (before 1.23).
  */
-const oldestVersion = '1.23';
+export const oldestPgbouncer = '1.23';
 
 /**
  * Links in a copy that setup has unpacked: to the dynamic loader and to the libraries of its packages, because they need a
@@ -35,10 +35,10 @@ async function pgbouncerIn(given: string): Promise<EngineInstallation> {
   const { file, args } = command('pgbouncer', ['--version']);
   const [printed = ''] = (await knownVersion(file, args)).split('\n');
   const version = findVersion(printed, 'PgBouncer ');
-  if (version === undefined || !isAtLeast(version, oldestVersion)) {
+  if (version === undefined || !isAtLeast(version, oldestPgbouncer)) {
     throw new KlusterError(
       'engine_missing',
-      `PgBouncer in ${directory} says "${printed}", but ${oldestVersion} or newer is needed`,
+      `PgBouncer in ${directory} says "${printed}", but ${oldestPgbouncer} or newer is needed`,
     );
   }
   return { engine: 'pgbouncer', version, directory, command };

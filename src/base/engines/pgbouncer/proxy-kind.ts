@@ -6,7 +6,7 @@ export const pooler: ProxyKind = {
   name: 'pooler',
   parameter: 'install_pooler',
   purpose: 'for applications that open many connections',
-  remedy: 'run `kluster setup` there',
+  remedy: 'run `kluster setup` there, which installs it or says how to',
   hasMetrics: true,
   protocol: 'postgres',
   spec: (common, { instanceId, port, maxConnections }): PgbouncerInstanceSpec => ({

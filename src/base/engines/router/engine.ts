@@ -17,7 +17,8 @@ const mysqlProxy: ProxyKind = {
   name: 'proxy',
   parameter: 'install_proxysql',
   purpose: 'for applications that use MySQL',
-  remedy: 'run `kluster setup` there, or install the package mysql-router',
+  remedy:
+    'run `kluster setup` there. If it gets no MySQL Router, install a MySQL that has one, and register it with `kluster setup --mysql-from`',
   protocol: 'mysql',
   spec: (common, members): RouterInstanceSpec => ({
     ...common,
@@ -53,6 +54,7 @@ export const routerEngine = defineEngine({
   name: 'router',
   title: 'MySQL Router',
   systemUser: storageUser,
+  isOptional: true,
   proxy: mysqlProxy,
   spec: routerSpec,
   directories: ({ datadir }) => ({ datadir }),

@@ -9,6 +9,8 @@ import { workshopInstance } from '../../manager/metadata/metadata-server.ts';
 import { installParts } from '../../setup/install-parts.ts';
 import { removeMysql, usersOf, type MysqlUser } from '../../setup/mysql-versions.ts';
 import { allParts, type Part, type SetupWish } from '../../setup/parts.ts';
+import { isDebian } from '../../setup/private-apt.ts';
+import { oldLibraryLines, removeReplacedBuilds } from '../../setup/replaced-builds.ts';
 import { progress } from '../../setup/report.ts';
 import { homeOf, type CliContext, type GlobalOptions } from '../context.ts';
 import { CommandExit, exitCodes } from '../exit.ts';
@@ -28,7 +30,10 @@ function version(text: string): string {
 /** Only one of them can be given, and not with `--check`. */
 function mysqlOptions(): readonly Option[] {
   const options = [
-    new Option('--update', 'install the MySQL that Debian has now, beside the installed ones'),
+    new Option(
+      '--update',
+      'install the newest MySQL beside the installed ones, and the fixes of all servers that setup has fetched',
+    ),
     new Option(
       '--mysql <version>',
       'install this version of MySQL, such as 9.7, beside the installed ones',
@@ -51,6 +56,12 @@ export function addSetupCommand(program: Command, context: CliContext): void {
     .option(
       '--own-postgres',
       "unpack Debian's newest PostgreSQL into the engines directory instead of using the one of the system",
+    )
+    .addOption(
+      new Option(
+        '--conda',
+        'take PostgreSQL and MySQL from conda-forge, also if this machine has others; with --mysql only MySQL',
+      ).conflicts(['check', 'ownPostgres', 'mysqlFrom', 'removeMysql']),
     );
   for (const option of mysqlOptions()) setup.addOption(option);
   setup.action(async (_options: unknown, command: Command) => {
@@ -66,8 +77,10 @@ async function run(context: CliContext, options: SetupOptions): Promise<boolean>
   const { check, removeMysql: removed, update, mysql, mysqlFrom } = options;
   if (check === true) return list(context, home, allParts(options));
   if (removed !== undefined) return installParts([removal(home, removed)], { onlyMissing: false });
-  const isComplete = await installParts(allParts(options), { onlyMissing: false });
+  const parts = [...(update === true ? [oldBuilds] : []), ...allParts(options)];
+  const isComplete = await installParts(parts, { onlyMissing: false });
   if (isComplete && (update ?? mysql ?? mysqlFrom) !== undefined) await explainUse(home);
+  for (const line of await oldLibraryLines(enginesDirectory())) progress(line);
   return isComplete;
 }
 
@@ -80,6 +93,11 @@ async function explainUse(home: Home): Promise<void> {
   );
 }
 
+const oldBuilds: Pick<Part, 'name' | 'install'> = {
+  name: 'replaced builds',
+  install: async () => `removed ${(await removeReplacedBuilds(enginesDirectory())).join(', ') || 'none'}`,
+};
+
 const removal = (home: Home, wanted: string): Pick<Part, 'name' | 'install'> => ({
   name: 'MySQL',
   async install() {
@@ -89,11 +107,14 @@ const removal = (home: Home, wanted: string): Pick<Part, 'name' | 'install'> => 
 });
 
 async function list({ terminal }: CliContext, home: Home, parts: readonly Part[]): Promise<boolean> {
-  const states = await Promise.all(parts.map(async ({ name, present }) => ({ name, ...(await present()) })));
+  const states = await Promise.all(parts.map(async (part) => ({ ...part, ...(await part.present()) })));
   for (const { name, text } of states)
     for (const line of name === 'MySQL' ? await mysqlLines(home, text) : [text])
       printLine(terminal, `${name}: ${line}`);
-  return states.every((state) => state.isComplete);
+  for (const line of await oldLibraryLines(enginesDirectory())) printLine(terminal, line);
+  // Only Debian is sure to have the optional parts.
+  const needsAll = await isDebian();
+  return states.every(({ isComplete, withoutIt }) => isComplete || (withoutIt !== undefined && !needsAll));
 }
 
 async function mysqlLines(home: Home, otherwise: string): Promise<readonly string[]> {

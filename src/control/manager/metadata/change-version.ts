@@ -1,15 +1,22 @@
 import type { LocalServers } from '../../../agent/embedded.ts';
+import type { AgentDescription } from '../../../base/core/agent-protocol.ts';
+import { runsReplacedBuild } from '../../../base/core/versions/replaced-build.ts';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 
 type Server = ReturnType<LocalServers['find']>;
 
 /**
- * Restarts the only metadata server with another version. No job can run while it is down, so this function itself goes
+ * Restarts the only metadata server with another version, or with new libraries. No job can run while it is down, so this function itself goes
  * back to the former version if the new one does not start.
  */
-export async function changeVersion(server: Server, version: string): Promise<void> {
+export async function changeVersion(
+  server: Server,
+  version: string,
+  engines: AgentDescription['engines'],
+): Promise<void> {
   const former = server.view().engineVersion;
   if (former === version) {
+    if (runsReplacedBuild(server.view(), engines)) await server.stop('fast');
     await server.start();
     return;
   }

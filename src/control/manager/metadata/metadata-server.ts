@@ -135,7 +135,8 @@ export async function openMetadataServer(options: MetadataServerOptions): Promis
           engines: await agent.engines(),
           machine: await agent.machine(),
         }),
-        changeVersion: (version) => changeVersion(instances.find(metadataInstance), version),
+        changeVersion: async (version) =>
+          changeVersion(instances.find(metadataInstance), version, await agent.engines()),
         renewCertificate: (signal) => certificate.renew(signal),
       },
       pid: () => instances.list()[0]?.pid ?? null,

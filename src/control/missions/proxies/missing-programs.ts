@@ -1,6 +1,7 @@
 import type { Violation } from '../../../base/core/errors/kluster-error.ts';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { groupBy } from '../../../base/core/group-by.ts';
+import { parasViolation } from '../../../base/core/parameters/violation.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { KnownProxyKind } from '../../../base/engines/proxy-kinds.ts';
 import { wantedProxies } from '../clusters/proxy-settings.ts';
@@ -35,7 +36,8 @@ export async function missingPrograms(
       kind,
       lacking.map(({ hostaddr }) => hostaddr),
     );
-    return [{ field: field ?? `paras.${kind.parameter}`, value: undefined, rule, code }];
+    if (field === undefined) return [parasViolation(kind.parameter, '1', rule, code)];
+    return [{ field, value: undefined, rule, code }];
   });
 }
 

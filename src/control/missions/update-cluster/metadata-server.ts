@@ -1,5 +1,6 @@
 import type { InstanceView } from '../../../base/core/agent-protocol.ts';
 import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
+import { runsReplacedBuild } from '../../../base/core/versions/replaced-build.ts';
 import { withMysql } from '../../../base/engines/mysql/session/connection.ts';
 import {
   definitionObstacles,
@@ -10,17 +11,21 @@ import type { Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { Context } from '../clusters/orders.ts';
 import { diskObstacles } from './checks.ts';
-import type { VersionedServer } from './choose-versions.ts';
-import { versionsFor } from './survey.ts';
+import { versionsFor, type Surveyed } from './survey.ts';
 
 /** The only metadata server has no agent: a manager runs it. */
 
-export async function surveyMetadataServer({
-  services,
-}: Context): Promise<VersionedServer & { readonly view: InstanceView }> {
+export async function surveyMetadataServer({ services }: Context): Promise<Omit<Surveyed<never>, 'node'>> {
   const { view, engines } = await services.metadata.server();
   const { hostaddr, port, engineVersion: version } = view;
-  return { view, hostaddr, port, version, installed: versionsFor(view, engines) };
+  return {
+    view,
+    hostaddr,
+    port,
+    version,
+    installed: versionsFor(view, engines),
+    hasOldLibraries: runsReplacedBuild(view, engines),
+  };
 }
 
 export function metadataServerObstacles(

@@ -5,6 +5,7 @@ import { submitJob } from '../child-job.ts';
 import type { Context } from '../clusters/orders.ts';
 import { metadataServerStep } from './metadata-server.ts';
 import type { NewComputeNode } from './new-compute-node.ts';
+import { proxyRestartStep, storageRestartStep } from './old-libraries.ts';
 import type { UpdateClusterParas } from './parameters.ts';
 import type { ComputeUpdate, UpdateClusterPrepared } from './prepared.ts';
 import { replaceSteps, trialStep } from './replace-steps.ts';
@@ -20,7 +21,8 @@ const root = 'update_cluster';
  * 1. Try a new major version of PostgreSQL, and update the replicas of all shards.
  * 2. Wait for the cutover. The first switchover is the point of no return.
  * 3. For each shard: switch over, and update the former primary at once, because it is older than its source.
- * 4. Update the proxies and the compute nodes.
+ * 4. Restart the servers that only get new libraries.
+ * 5. Update the proxies and the compute nodes.
  */
 export function updateClusterPlan(
   paras: UpdateClusterParas,
@@ -28,7 +30,13 @@ export function updateClusterPlan(
 ): Group<Services> {
   const { clusterId, clusterName, shards, metadataServer, proxies, comps } = prepared;
   const [tried] = comps.flatMap((comp) => replacementOf(prepared, comp) ?? []);
-  const hasWork = shards.length + proxies.length + comps.length > 0 || metadataServer !== undefined;
+  const { storageRestarts = [], proxyRestarts = [] } = prepared;
+  const restarts = [
+    ...storageRestarts.map((node) => storageRestartStep(clusterId, node)),
+    ...proxyRestarts.map(proxyRestartStep),
+  ];
+  const hasWork =
+    shards.length + restarts.length + proxies.length + comps.length > 0 || metadataServer !== undefined;
   if (!hasWork) return serial(root, `update ${clusterName}`, []);
   return serial(root, `update ${clusterName}`, [
     ...(tried !== undefined && shards.length > 0 ? [trialStep(tried)] : []),
@@ -46,6 +54,7 @@ export function updateClusterPlan(
     ),
     ...(metadataServer === undefined ? [] : [metadataServerStep(metadataServer)]),
     ...(prepared.backupStorage === undefined ? [] : [backupStep(clusterId, prepared.backupStorage)]),
+    ...group('libraries', 'restart the servers with old libraries', restarts),
     ...group('proxies', 'update the proxies', proxies.map(proxyStep)),
     ...group(
       'comps',

@@ -16,7 +16,7 @@ export interface SurveyedComps {
   readonly proxies: readonly ProxyNode[];
 }
 
-/** The compute nodes that run another version of PostgreSQL, or an extension that has been replaced since their start. */
+/** The compute nodes that run another version of PostgreSQL, or an extension or libraries that have been replaced since their start. */
 export async function computeUpdates(
   context: Context,
   { comps, proxies }: SurveyedComps,
@@ -30,7 +30,7 @@ export async function computeUpdates(
     const update = { ...restartedNodeOf(node), name: node.name, from, to };
     if (majorOfVersion(from) !== majorOfVersion(to))
       updates.push({ ...update, successor: successorOf(context, comp, proxies) });
-    else if (from !== to || (await hasEarlierExtension(context, comp)))
+    else if (from !== to || comp.hasOldLibraries || (await hasEarlierExtension(context, comp)))
       updates.push({ ...update, successor: null });
   }
   return updates;

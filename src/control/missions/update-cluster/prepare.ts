@@ -1,6 +1,6 @@
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { metadataClusterId, metadataShardId, type ClusterId, type ShardId } from '../../../base/core/ids.ts';
-import type { ProxyNode } from '../../../base/core/model.ts';
+import { colonAddress, type HostPort, type ProxyNode } from '../../../base/core/model.ts';
 import { installCommand, isSameSeries, seriesOf } from '../../../base/core/versions/mysql-versions.ts';
 import { isAtLeast } from '../../../base/core/versions/version-order.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
@@ -9,11 +9,12 @@ import { instancePlaceOf } from '../nodes/removal.ts';
 import { refuseIfAny } from './checks.ts';
 import { chooseMysql, unusedVersion, type VersionedServer } from './choose-versions.ts';
 import { surveyMetadataServer, metadataServerObstacles } from './metadata-server.ts';
+import { storageRestartsOf } from './old-libraries.ts';
 import { newest, unknownCluster, type UpdateClusterParas } from './parameters.ts';
 import { computeObstacles, computeUpdates, localDataObstacles } from './prepare-compute.ts';
 import { pauseOf, shardObstacles, shardUpdateOf } from './prepare-storage.ts';
 import type { UpdateClusterPrepared } from './prepared.ts';
-import { survey, surveyShard } from './survey.ts';
+import { survey, surveyShard, type SurveyedShard } from './survey.ts';
 
 export const updateClusterRules = ({ cluster_id: id }: UpdateClusterParas): ShapeRules => ({
   clusterId: id,
@@ -90,11 +91,21 @@ async function ofCluster(context: Context, paras: UpdateClusterParas): Promise<E
   const routers = proxies.filter(({ protocol, compId }) => protocol === 'mysql' && !replaced.has(compId));
   const order = { cluster: cluster.id, shards: shards.map(({ id }) => id), routers };
   const storage = mysql === undefined ? nothing : await ofMysql(context, order, mysql);
-  const isOnlyProxy = comps.length === 1 && (storage.changes.proxies ?? []).length > 0;
+  const updated = new Set(storage.changes.proxies?.map(({ instanceId }) => instanceId));
+  const kept = proxies.filter(
+    ({ protocol, compId, instanceId }) =>
+      (protocol === 'mysql' ? mysql : postgres) !== undefined &&
+      !replaced.has(compId) &&
+      !updated.has(instanceId),
+  );
+  const proxyRestarts = (await survey(context, kept)).flatMap(({ node, hasOldLibraries }) =>
+    hasOldLibraries ? [instancePlaceOf(node)] : [],
+  );
+  const isOnlyProxy = comps.length === 1 && updated.size + proxyRestarts.length > 0;
   const proxy = { ...nothing, pauses: ['the cluster has one proxy, which cannot be used while it restarts'] };
   return {
     named: { clusterId: cluster.id, clusterName: cluster.name, settings },
-    parts: [storage, ...(isOnlyProxy ? [proxy] : []), compute],
+    parts: [storage, { ...(isOnlyProxy ? proxy : nothing), changes: { proxyRestarts } }, compute],
   };
 }
 
@@ -107,7 +118,7 @@ async function ofMetadata(context: Context, paras: UpdateClusterParas): Promise<
   }
   const server = await surveyMetadataServer(context);
   const change = { from: server.version, to: await mysqlFor(context, [server], wanted) };
-  if (change.from === change.to) return { named, parts: [] };
+  if (change.from === change.to && !server.hasOldLibraries) return { named, parts: [] };
   const findings = {
     changes: { metadataServer: change, ...(await backupAfter(context, metadataClusterId, [change])) },
     obstacles: await metadataServerObstacles(context, server.view, change),
@@ -144,14 +155,17 @@ async function ofMysql(context: Context, servers: MysqlServers, wanted: string):
   if (nodes.length === 0) throw new KlusterError('update_refused', 'the cluster has no storage node');
   const to = await mysqlFor(context, nodes, wanted);
   const outdated = surveyed.filter((shard) => shardUpdateOf(shard, to) !== null);
+  const restartsOf = (shard: SurveyedShard) => storageRestartsOf(shard, nodes, to);
+  const changed = surveyed.filter((shard) => outdated.includes(shard) || restartsOf(shard).length > 0);
   // A node that an earlier update has left down stops this one too.
-  const checked = outdated.length > 0 ? surveyed : [];
+  const checked = changed.length > 0 ? surveyed : [];
   const routers = (await survey(context, servers.routers)).filter(({ version }) => !isAtLeast(version, to));
   const lacking = routers.filter(({ installed }) => !installed.includes(to));
   const changes = nodes.map(({ version }) => ({ from: version, to }));
   return {
     changes: {
       shards: outdated.flatMap((shard) => shardUpdateOf(shard, to) ?? []),
+      storageRestarts: surveyed.flatMap(restartsOf),
       proxies: routers
         .filter((router) => !lacking.includes(router))
         .map(({ node, version }) => ({ ...instancePlaceOf(node), from: version, to })),
@@ -167,7 +181,7 @@ async function ofMysql(context: Context, servers: MysqlServers, wanted: string):
             `MySQL Router ${to} is not installed on ${hostaddr}: run \`${installCommand(to)}\` there`,
         ),
     ],
-    pauses: outdated.flatMap((shard) => pauseOf(shard, to) ?? []),
+    pauses: changed.flatMap((shard) => pauseOf(shard, to) ?? []),
   };
 }
 
@@ -194,7 +208,8 @@ async function backupAfter(
 }
 
 /** For the preview. */
-function summaryOf({ shards, metadataServer, proxies, comps }: UpdateClusterPrepared): readonly string[] {
+function summaryOf(prepared: UpdateClusterPrepared): readonly string[] {
+  const { shards, metadataServer, proxies, comps, storageRestarts = [], proxyRestarts = [] } = prepared;
   const nodes = shards.flatMap(({ replicas, primary }) =>
     primary === null ? replicas : [...replicas, primary],
   );
@@ -202,6 +217,8 @@ function summaryOf({ shards, metadataServer, proxies, comps }: UpdateClusterPrep
   const restarted = comps.filter(({ successor }) => successor === null);
   const lines = [
     changeOf('MySQL', metadataServer === undefined ? nodes : [metadataServer], ''),
+    restartOf(storageRestarts, ''),
+    restartOf(proxyRestarts, '. Their clients must connect again'),
     changeOf('MySQL Router', proxies, '. Clients of each proxy must connect again'),
     changeOf(
       'PostgreSQL',
@@ -217,6 +234,11 @@ function summaryOf({ shards, metadataServer, proxies, comps }: UpdateClusterPrep
   return lines.length > 0 ? lines : ['nothing to do: all nodes have these versions already'];
 }
 
+const restartOf = (servers: readonly HostPort[], effect: string): readonly string[] =>
+  servers.length === 0
+    ? []
+    : [`these servers restart to get new libraries: ${servers.map(colonAddress).join(', ')}${effect}`];
+
 function changeOf(
   engine: string,
   changes: readonly { readonly from: string; readonly to: string }[],
@@ -224,8 +246,11 @@ function changeOf(
 ): readonly string[] {
   if (changes.length === 0) return [];
   const all = (side: 'from' | 'to'): string => [...new Set(changes.map((change) => change[side]))].join(', ');
+  const installed = engine === 'PostgreSQL' ? 'extension and libraries' : 'libraries';
   const what =
-    all('from') === all('to') ? `${all('to')} gets the installed extension` : `${all('from')} → ${all('to')}`;
+    all('from') === all('to')
+      ? `${all('to')} gets the installed ${installed}`
+      : `${all('from')} → ${all('to')}`;
   return [
     `${engine} ${what} on ${String(changes.length)} ${changes.length === 1 ? 'node' : 'nodes'}${effect}`,
   ];

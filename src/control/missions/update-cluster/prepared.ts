@@ -20,6 +20,8 @@ const shardUpdate = Type.Object({
   hasReplicas: Type.Boolean(),
 });
 
+const storageRestart = Type.Object({ ...restartedNode.properties, shardId: Type.Integer() });
+
 const proxyUpdate = Type.Object({ ...instancePlace.properties, ...versions });
 
 /** A compute node of another major version is replaced by a new one on its machine. */
@@ -43,10 +45,14 @@ export const updateClusterPrepared = Type.Object({
   clusterId: Type.Integer(),
   clusterName: Type.String(),
   shards: Type.Array(shardUpdate),
-  /** The only metadata server, which a manager runs itself. */
+  /** The only metadata server, which a manager runs itself. With equal versions it only gets new libraries. */
   metadataServer: Type.Optional(Type.Object(versions)),
   proxies: Type.Array(proxyUpdate),
   comps: Type.Array(computeUpdate),
+  /** Storage nodes that keep their version, and get its new libraries. Jobs of earlier versions of Kluster have none. */
+  storageRestarts: Type.Optional(Type.Array(storageRestart)),
+  /** The same for proxies and poolers. */
+  proxyRestarts: Type.Optional(Type.Array(instancePlace)),
   /** For new compute nodes; absent for the metadata cluster. */
   settings: Type.Optional(clusterSettingsSchema),
   /** The storage for a backup after the update; absent if none is needed. */
@@ -55,6 +61,7 @@ export const updateClusterPrepared = Type.Object({
 
 export type StorageUpdate = Type.Static<typeof storageUpdate>;
 export type ShardUpdate = Type.Static<typeof shardUpdate>;
+export type StorageRestart = Type.Static<typeof storageRestart>;
 export type ProxyUpdate = Type.Static<typeof proxyUpdate>;
 export type Successor = Type.Static<typeof successor>;
 export type ComputeUpdate = Type.Static<typeof computeUpdate>;

@@ -6,6 +6,7 @@ import type { Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { restartComputeNode } from '../restarts/compute-node.ts';
 import { restartDeadlineMs } from '../restarts/steps.ts';
+import { runsOldLibraries } from './old-libraries.ts';
 import type { ComputeUpdate, ProxyUpdate } from './prepared.ts';
 import { hasKind } from './storage-node.ts';
 import { viewOf } from './survey.ts';
@@ -51,7 +52,7 @@ export function proxyStep(proxy: ProxyUpdate): Step<Services> {
   };
 }
 
-/** A compute node takes the installed minor version and extension at each start. */
+/** A compute node takes the installed minor version, extension and libraries at each start. */
 export function computeRestartStep(cluster: number, comp: ComputeUpdate): Step<Services> {
   return {
     kind: 'step',
@@ -63,6 +64,7 @@ export function computeRestartStep(cluster: number, comp: ComputeUpdate): Step<S
       const { services, signal } = context;
       const isDone = async (): Promise<boolean> => {
         if ((await viewOf(context, comp)).engineVersion !== comp.to) return false;
+        if (await runsOldLibraries(context, comp)) return false;
         const access = await services.catalog.nodeAccess(clusterId(cluster), signal);
         return !(await access.postgres(comp, signal, runsEarlierExtension));
       };

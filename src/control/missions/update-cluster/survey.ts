@@ -2,6 +2,7 @@ import type { AgentDescription, InstanceView } from '../../../base/core/agent-pr
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { instanceId, type ShardId } from '../../../base/core/ids.ts';
 import type { AgentPlace, StorageNode } from '../../../base/core/model.ts';
+import { runsReplacedBuild } from '../../../base/core/versions/replaced-build.ts';
 import type { Context } from '../clusters/orders.ts';
 import type { InstancePlace } from '../nodes/removal.ts';
 import { readShard, type ShardNow } from '../nodes/shard-now.ts';
@@ -10,6 +11,7 @@ import type { VersionedServer } from './choose-versions.ts';
 export interface Surveyed<Node> extends VersionedServer {
   readonly node: Node;
   readonly view: InstanceView;
+  readonly hasOldLibraries: boolean;
 }
 
 export const viewOf = ({ services, signal }: Context, node: InstancePlace): Promise<InstanceView> =>
@@ -57,6 +59,7 @@ export function survey<Node extends InstancePlace>(
         port,
         version: view.engineVersion,
         installed: versionsFor(view, engines),
+        hasOldLibraries: runsReplacedBuild(view, engines),
       };
     }),
   );

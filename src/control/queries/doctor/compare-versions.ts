@@ -3,6 +3,7 @@ import { groupBy } from '../../../base/core/group-by.ts';
 import { metadataClusterId } from '../../../base/core/ids.ts';
 import { installedVersions } from '../../../base/core/versions/installed-versions.ts';
 import { installCommand, isSameSeries, versionToRun } from '../../../base/core/versions/mysql-versions.ts';
+import { runsReplacedBuild } from '../../../base/core/versions/replaced-build.ts';
 import { compareVersions, matchesVersion, newestOf } from '../../../base/core/versions/version-order.ts';
 import type { AgentFacts, Facts } from './facts.ts';
 import { finding, type Finding } from './findings.ts';
@@ -34,7 +35,7 @@ export function compareEngineVersions(facts: Facts, underWay: UnderWay): Version
   const agents: Agents = new Map(facts.agents.map(({ hostaddr, answer }) => [hostaddr, answer]));
   const storage = storageServers(facts, agents).filter(({ clusterId }) => !underWay.cluster(clusterId));
   const findings = storage.flatMap(missingMysql);
-  const notices = storage.flatMap(replacedMysql);
+  const notices = [...storage.flatMap(replacedMysql), ...oldLibraries(facts, underWay)];
   for (const [id, servers] of groupBy(storage, ({ clusterId }) => clusterId)) {
     const where = `cluster ${String(id)}`;
     const mixed = [...groupBy(servers, ({ shard }) => shard)].filter(([, nodes]) => hasSeveralSeries(nodes));
@@ -55,6 +56,24 @@ export function compareEngineVersions(facts: Facts, underWay: UnderWay): Version
     );
   }
   return { findings, notices };
+}
+
+function oldLibraries({ agents, singleMetadata }: Facts, underWay: UnderWay): readonly Finding[] {
+  const servers: readonly Pick<Server, 'instanceId' | 'hostaddr'>[] = [
+    ...(singleMetadata?.hasOldLibraries === true ? [{ ...singleMetadata, instanceId: 'metadata' }] : []),
+    ...agents.flatMap(
+      ({ answer }) => answer?.instances.filter((view) => runsReplacedBuild(view, answer.engines ?? {})) ?? [],
+    ),
+  ];
+  return servers
+    .filter(({ instanceId }) => !underWay.instance(instanceId))
+    .map((server) =>
+      finding(
+        'libraries_replaced',
+        placeOf(server),
+        'it runs libraries that setup has replaced since its start',
+      ),
+    );
 }
 
 function installedOn(agents: Agents, hostaddr: string, engine: string): readonly string[] | undefined {
@@ -87,7 +106,8 @@ function storageServers({ shards, singleMetadata }: Facts, agents: Agents): read
   return [{ ...singleMetadata, ...metadata }, ...nodes];
 }
 
-const placeOf = ({ instanceId, hostaddr }: Server): string => `${instanceId} on ${hostaddr}`;
+const placeOf = ({ instanceId, hostaddr }: Pick<Server, 'instanceId' | 'hostaddr'>): string =>
+  `${instanceId} on ${hostaddr}`;
 
 const hasSeveralSeries = (servers: readonly Server[]): boolean =>
   servers.some(({ version }) => !isSameSeries(version, servers[0]?.version ?? version));

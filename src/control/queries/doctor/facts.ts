@@ -29,7 +29,11 @@ export interface Facts {
   readonly shards: readonly ShardFacts[];
   readonly comps: readonly CompFacts[];
   /** The metadata server, if it has no replicas. Otherwise it is in `shards`. */
-  readonly singleMetadata?: { readonly hostaddr: string; readonly version: string };
+  readonly singleMetadata?: {
+    readonly hostaddr: string;
+    readonly version: string;
+    readonly hasOldLibraries?: boolean;
+  };
   readonly certificateProblems: readonly CertificateProblem[];
   readonly troubles: readonly ClusterTrouble[];
   /** max_connections of the metadata server. */

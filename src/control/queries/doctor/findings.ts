@@ -57,6 +57,8 @@ const remedies = {
   version_unused: 'To use it, install it on all machines of the cluster, and run kluster update-cluster.',
   version_replaced:
     'The server changes to the installed version at its next start. kluster update-cluster restarts the nodes one at a time.',
+  libraries_replaced:
+    'The server gets the fixes at its next start. kluster update-cluster restarts the servers of a cluster one at a time.',
   version_missing:
     'The server cannot start again. Install this version, or a later patch release of its series.',
   route: 'The manager corrects this within seconds. If it does not, read manager.log.',

@@ -1,5 +1,7 @@
 import { clusterScope } from '../../catalog/trust/credentials.ts';
 import { metadataVersion } from '../../catalog/database/metadata-version.ts';
+import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
+import { runsReplacedBuild } from '../../../base/core/versions/replaced-build.ts';
 import { judgeCluster } from '../../../base/core/health.ts';
 import { metadataShardId } from '../../../base/core/ids.ts';
 import { connectionLimit } from '../../../base/engines/mysql/variables/sizes.ts';
@@ -61,15 +63,23 @@ async function gatherTroubles(services: Services, signal: AbortSignal): Promise<
   );
 }
 
-function gatherSingleMetadata(
-  { catalog }: Services,
+async function gatherSingleMetadata(
+  { catalog, metadata }: Services,
   signal: AbortSignal,
 ): Promise<Pick<Facts, 'singleMetadata'>> {
-  return catalog.database.read(async (sql) => {
+  const found = await catalog.database.read(async (sql) => {
     const [node] = await catalog.metadataNodes.list(sql);
-    if (node === undefined) return {};
-    return { singleMetadata: { hostaddr: node.hostaddr, version: await metadataVersion(sql) } };
+    return node && { hostaddr: node.hostaddr, version: await metadataVersion(sql) };
   }, signal);
+  if (found === undefined) return {};
+  try {
+    const { view, engines } = await metadata.server();
+    return { singleMetadata: { ...found, hasOldLibraries: runsReplacedBuild(view, engines) } };
+  } catch (error) {
+    // The manager that runs the server may be down.
+    if (error instanceof KlusterError) return { singleMetadata: found };
+    throw error;
+  }
 }
 
 /** The metadata cluster is checked like any shard when it has replicas. */

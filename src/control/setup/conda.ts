@@ -1,0 +1,109 @@
+import { delimiter, join } from 'node:path';
+import Type from 'typebox';
+import Value from 'typebox/value';
+import { isProgram } from '../../base/system/programs.ts';
+import type { Offer, Packages } from './builds.ts';
+import type { Filling } from './private-prefix.ts';
+import { SetupError, progress } from './report.ts';
+import { failureOf, runOrFail, runProgram } from './run-program.ts';
+
+/** The fastest first. */
+const programs = ['micromamba', 'mamba', 'conda'];
+const deadlineMs = 30 * 60_000;
+const networkAdvice = 'Check the network of this machine and your settings of conda, then run setup again.';
+
+/** For errors of setup where it has found no other way. */
+export const condaAdvice =
+  'Put conda, mamba or micromamba on the PATH, and run the command again: setup then takes the servers and a compiler from conda-forge, without root.';
+
+const Solved = Type.Object({
+  actions: Type.Object({
+    LINK: Type.Array(
+      Type.Object({ name: Type.String(), version: Type.String(), build_string: Type.String() }),
+    ),
+  }),
+});
+
+/** As mamba and conda say it. */
+const Unsolvable = Type.Union([
+  Type.Object({ solver_problems: Type.Array(Type.String()) }),
+  Type.Object({ exception_name: Type.String({ pattern: 'NotFound|Unsatisfiable' }) }),
+]);
+
+/** Makes environments from the channel conda-forge. Its address, and proxies, come from the user's own settings. */
+export class Conda {
+  readonly #create: readonly [string, ...string[]];
+
+  private constructor(name: string, file: string) {
+    this.#create = [
+      file,
+      'create',
+      '--yes',
+      '--quiet',
+      '--override-channels',
+      '--channel',
+      'conda-forge',
+      ...(name === 'conda' ? ['--no-default-packages'] : []),
+    ];
+  }
+
+  /** Undefined if none is on the PATH. */
+  static async find(): Promise<Conda | undefined> {
+    const directories = (process.env['PATH'] ?? '').split(delimiter).filter((path) => path.startsWith('/'));
+    for (const name of programs) {
+      for (const file of directories.map((directory) => join(directory, name)))
+        if (await isProgram(file)) return new Conda(name, file);
+    }
+    return undefined;
+  }
+
+  /** @throws SetupError */
+  static async require(what: string): Promise<Conda> {
+    const conda = await Conda.find();
+    if (conda !== undefined) return conda;
+    throw new SetupError(`${what} needs conda, but the PATH has no ${programs.join(', ')}`, condaAdvice);
+  }
+
+  /**
+   * What an environment would have now; undefined if conda-forge has no such packages for this machine.
+   * @param main the package whose version is that of the offer
+   */
+  async offer(main: string, specs: readonly string[], { temporary }: Filling): Promise<Offer | undefined> {
+    const place = ['--prefix', join(temporary, 'planned')];
+    const command = [...this.#create, '--dry-run', '--json', ...place, ...specs] as const;
+    const result = await runProgram(command, { deadlineMs });
+    const answer = parsed(result.stdout);
+    if (Value.Check(Unsolvable, answer)) return undefined;
+    if (result.status !== 0 || !Value.Check(Solved, answer))
+      throw await failureOf(command, result, networkAdvice);
+    const linked = answer.actions.LINK;
+    const version = linked.find(({ name }) => name === main)?.version;
+    const packages: Packages = Object.fromEntries(
+      linked.map((one) => [one.name, `${one.version}=${one.build_string}`]),
+    );
+    return version === undefined ? undefined : { source: 'conda-forge', version, packages };
+  }
+
+  /** Conda writes the path into the files, so the environment cannot be moved. */
+  async create(prefix: string, { version, packages }: Offer, { title, lock }: Filling): Promise<void> {
+    const specs = Object.entries(packages).map(([name, exact]) => `${name}=${exact}`);
+    progress(`downloading ${title} ${version} from conda-forge (${String(specs.length)} packages)`);
+    // Links into the user's cache would share their owner, their modes and their end with it.
+    await runOrFail([...this.#create, '--copy', '--prefix', prefix, ...specs], networkAdvice, {
+      deadlineMs,
+      // If setup is killed, conda goes on, and the next setup must wait for it.
+      files: [lock],
+    });
+    // Servers may run as other users, whatever the umask is.
+    await runOrFail(['chmod', '-R', 'a+rX,go-w', prefix], 'Check the disk of this machine.');
+  }
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,41 @@
+import { readdir } from 'node:fs/promises';
+import { KlusterError } from '../../base/core/errors/kluster-error.ts';
+import type { MysqlInstallation } from '../../base/engines/installation/installation.ts';
+import { SetupError } from './report.ts';
+
+/** What Kluster needs of a MySQL. */
+
+export const serverPrograms = ['mysqld', 'mysql', 'mysqlbinlog', 'innochecksum'];
+export const neededPlugins = [
+  'group_replication.so',
+  'mysql_clone.so',
+  'semisync_source.so',
+  'semisync_replica.so',
+];
+
+/**
+ * Checks an installation that is not from Debian. MySQL Router is optional there.
+ * @throws SetupError
+ */
+export async function requireComplete(mysql: MysqlInstallation): Promise<void> {
+  const { pluginDirectory, directory } = mysql;
+  const plugins = await readdir(pluginDirectory);
+  const lacks = (program: string): boolean => {
+    try {
+      mysql.command(program, []);
+      return false;
+    } catch (error) {
+      if (error instanceof KlusterError) return true;
+      throw error;
+    }
+  };
+  const missing = [
+    ...serverPrograms.filter(lacks),
+    ...neededPlugins.filter((name) => !plugins.includes(name)),
+  ];
+  if (missing.length === 0) return;
+  throw new SetupError(
+    `MySQL in ${directory} lacks ${missing.join(', ')}`,
+    'Install its server, its client programs and its plugins.',
+  );
+}
