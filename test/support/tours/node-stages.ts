@@ -4,9 +4,11 @@ import { detectCgroup } from '../../../src/agent/cgroup/detect.ts';
 import { underscoreAddress, type HostPort } from '../../../src/base/core/model.ts';
 import { clusterId } from '../../../src/base/core/ids.ts';
 import { findMysql } from '../../../src/base/engines/installation/installation.ts';
+import { programOf } from '../../../src/base/system/process-identity.ts';
+import { readHomeConfig } from '../../../src/control/manager/home-config.ts';
 import { clusterScope } from '../../../src/control/catalog/trust/credentials.ts';
 import { catalogAccount } from '../catalog/catalog-account.ts';
-import { otherPatchNumber } from '../update/mysql-versions.ts';
+import { addMysqlBuild, otherPatchNumber } from '../update/mysql-versions.ts';
 import { expectTransfers } from '../standby/transfers.ts';
 import { loginAt, one, sqlAt, type Stage, type Tour } from './tour.ts';
 
@@ -189,6 +191,21 @@ export const nodeStages: readonly Stage[] = [
       await expectVariable(tour, 'version', expect.not.stringContaining(version));
       await tour.change('update_cluster', { mysql_version: version });
       await expectVariable(tour, 'version', expect.stringContaining(version));
+    },
+  },
+  {
+    name: 'all storage nodes get newer libraries of their version',
+    jobTypes: ['update_cluster'],
+    async run(tour) {
+      const version = otherPatchNumber((await findMysql()).version);
+      const config = await readHomeConfig(tour.installation.home);
+      const build = await addMysqlBuild(
+        config?.mysqlDirectory ?? expect.fail('the tour has no own MySQL'),
+        version,
+      );
+      await tour.change('update_cluster', { mysql_version: version });
+      const programs = async () => (await tour.shard()).nodes.map(({ pid }) => programOf(pid ?? 0));
+      await expect.poll(programs, { timeout: 30_000 }).toEqual(Array(3).fill(expect.stringContaining(build)));
     },
   },
 ];

@@ -1,6 +1,7 @@
 import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { mysqlOfTests, olderVersions } from '../../../scripts/setup/older-mysql.ts';
+import { packagesFile } from '../../../src/base/engines/installation/builds.ts';
 import type { MysqlInstallation } from '../../../src/base/engines/installation/installation.ts';
 import { mysqlIn } from '../../../src/base/engines/installation/mysql-installation.ts';
 import { engineMarkFile } from '../../../src/base/engines/installation/private-prefix.ts';
@@ -29,6 +30,20 @@ export async function mysqlChoice(installations: readonly MysqlInstallation[]): 
   };
   for (const installation of installations) await choice.add(installation);
   return choice;
+}
+
+/**
+ * A second build of a version in the directory of a `MysqlChoice`, as if setup had brought newer libraries.
+ * @returns its path
+ */
+export async function addMysqlBuild(directory: string, version: string): Promise<string> {
+  const first = join(directory, `mysql-${version}`);
+  const second = `${first}-build2`;
+  await mkdir(second);
+  for (const name of (await readdir(first)).filter((one) => one !== packagesFile))
+    await symlink(join(first, name), join(second, name));
+  await writeFile(join(second, packagesFile), '{}');
+  return second;
 }
 
 /** Of the same length, so that it fits into the program. */
