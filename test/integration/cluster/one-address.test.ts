@@ -216,7 +216,7 @@ it('a drain ends with its manager and with its job', async () => {
 it('a pooler takes no new transaction while its node waits for open ones, and is no trouble when it has stopped', async () => {
   const pooler = poolers[0] ?? expect.fail('no pooler');
   const [holder, other] = [await open(pooler), await open(pooler)];
-  await holder.query("BEGIN; INSERT INTO notes VALUES ('pooled')");
+  await holder.query("BEGIN; INSERT INTO notes VALUES ('late')");
   const job = await installation.submit('control_instance', order(first, 'stop'));
   await expect
     .poll(() => other.query('SELECT 1').then(() => '', String), patience)
@@ -228,7 +228,7 @@ it('a pooler takes no new transaction while its node waits for open ones, and is
     proxies: [{ status: 'manual_stop' }, { status: 'active' }],
   });
   await control(first, 'start');
-  expect(await column("SELECT what FROM notes WHERE what = 'pooled'")).toEqual(['pooled']);
+  expect(await column("SELECT what FROM notes WHERE what = 'late'")).toEqual(['late']);
 });
 
 it('a node that hangs fails its health check', async () => {

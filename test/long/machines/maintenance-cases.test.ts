@@ -39,12 +39,10 @@ function fleet(network: string, shape: (host: (index: number) => string) => Json
       tour.installation.ended(await tour.submit(jobType, paras), timeout),
     preview: (jobType: string, index: number) =>
       tour.client.preview({ job_type: jobType, paras: { hostaddr: host(index) } }),
-    /** @returns the processes of its servers */
-    async strike(index: number, signal: 'SIGKILL' | 'SIGSTOP'): Promise<readonly number[]> {
+    strike: async (index: number): Promise<void> => {
       const pids = (await serversOn(index)).flatMap(({ pid }) => pid ?? []);
       await tour.installation.killAgent(host(index));
-      for (const pid of pids) process.kill(pid, signal);
-      return pids;
+      for (const pid of pids) process.kill(pid, 'SIGKILL');
     },
   };
 }
@@ -92,12 +90,12 @@ describe('three nodes with poolers', () => {
   });
 
   test('a server is not deleted while the successor that an earlier job has made is stopped', async (tour) => {
-    const before = (await tour.cluster()).comps.map(({ comp_id: id }) => id);
+    const before = new Set((await tour.cluster()).comps.map(({ comp_id: id }) => id));
     const paras = { hostaddr: host(0), to: [host(2)], partial: '1' };
     const faults = { mode: 'fail:delete_comp:prepare:before', file: '' };
     const { job } = await tour.installation.survive('replace_machine', paras, faults);
     expect(job.error?.kind).toBe('machine_not_replaced');
-    const successor = one((await tour.cluster()).comps.find(({ comp_id: id }) => !before.includes(id)));
+    const successor = one((await tour.cluster()).comps.find(({ comp_id: id }) => !before.has(id)));
     await tour.done('control_instance', { ...at(successor), control: 'stop' });
     await expect(preview('replace_machine', 0)).rejects.toThrow(`its successor on ${host(2)} does not work`);
     await tour.change('delete_comp', { comp_id: successor.comp_id });
@@ -128,7 +126,7 @@ describe('three nodes with poolers', () => {
         assign_hostaddr: `${other.hostaddr}:${other.port}`,
       });
     await tour.change('manual_backup_cluster', { urgent: '1' });
-    await strike(0, 'SIGKILL');
+    await strike(0);
     const since = Date.now() + 5000;
     const storedUntil = async () => Date.parse((await tour.cluster()).shards[0]?.archive?.stored_until ?? '');
     await expect.poll(storedUntil, patiently).toBeGreaterThan(since);
@@ -173,11 +171,11 @@ describe('three nodes with poolers', () => {
       await sqlAt(loginAt(one(comp)), 'INSERT INTO later VALUES (1)');
       expect(await tour.sql('SELECT id FROM later')).toEqual([{ id: 1 }]);
       const members = () => probe.rows('SELECT comp_id FROM kluster_all_members');
-      expect(await members()).toHaveLength(3);
+      expect(await members()).toHaveLength(2);
       await tour.installation.startAgent(host(0));
       await expect.poll(() => probe.rows('SELECT * FROM kluster_pending_removals'), patiently).toEqual([]);
       await expect(onNode('SELECT 1')).rejects.toThrow();
-      await expect.poll(members, patiently).toHaveLength(2);
+      await expect.poll(members, patiently).toHaveLength(1);
     } finally {
       await probe.close();
     }
@@ -195,7 +193,7 @@ describe('a group', () => {
     await tour.done('drain_machine', { hostaddr: host(0) });
     await expect(preview('drain_machine', 2)).rejects.toThrow('needs 2 working nodes');
     await tour.done('return_machine', { hostaddr: host(0) });
-    await strike(0, 'SIGKILL');
+    await strike(0);
     await expect.poll(async () => (await tour.shard()).primary.hostaddr, patiently).not.toBe(host(0));
     await tour.done('replace_machine', { hostaddr: host(0) });
     expect(hostsOf(await tour.cluster())).toEqual([1, 2, 3].map(host));
@@ -218,7 +216,7 @@ describe('two nodes', () => {
     await tour.change('delete_node', at(third));
     await expect(preview('drain_machine', 0)).rejects.toThrow('would stop');
     await tour.done('drain_machine', { hostaddr: host(0), force: '1', duration: '1' });
-    await strike(0, 'SIGKILL');
+    await strike(0);
     await tour.ask('set_healing', { after: '10' });
     await expect
       .poll(async () => nodesOf([await tour.cluster()]).map(({ hostaddr }) => hostaddr), patiently)
@@ -232,7 +230,7 @@ describe('two nodes', () => {
   test('force drains a primary that nobody can take over', async (tour) => {
     const { primary, replicas } = await tour.shard();
     const index = Number(one(replicas[0]).hostaddr.split('.')[3]) - 11;
-    await strike(index, 'SIGKILL');
+    await strike(index);
     expect((await ended('drain_machine', { hostaddr: primary.hostaddr, force: '1' })).error).toBeNull();
     await tour.installation.startAgent(host(index));
     await tour.done('return_machine', { hostaddr: primary.hostaddr });
@@ -246,7 +244,7 @@ describe('shards without replicas', () => {
   }));
 
   test('of a dead machine are named as missing, with the compute node that needs them', async (tour) => {
-    await strike(0, 'SIGKILL');
+    await strike(0);
     const refusal = () => preview('replace_machine', 0).then(String, String);
     await expect.poll(refusal, patiently).toMatch(/restore a backup.*of its cluster must work first/);
     await tour.installation.startAgent(host(0));

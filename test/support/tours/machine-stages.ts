@@ -5,7 +5,7 @@ import { nodesOf } from '../../../src/base/core/nodes-of.ts';
 import { askDoctor } from '../healthy.ts';
 import { kluster } from '../command-line.ts';
 import { expectTransfers } from '../standby/transfers.ts';
-import { loginAt, one, patiently, type Stage, type Tour } from './tour.ts';
+import { loginAt, one, patiently, sqlAt, type Stage, type Tour } from './tour.ts';
 
 const hostsOf = (servers: readonly { readonly hostaddr: string }[]): readonly string[] =>
   servers.map(({ hostaddr }) => hostaddr).toSorted();
@@ -77,6 +77,11 @@ export const machineStages: readonly Stage[] = [
     async run(tour) {
       const hostaddr = machine(tour, 0);
       expect(await tour.ask('get_healing', {})).toMatchObject({ after: '0' });
+      await tour.change('set_cluster_variable', {
+        machine_type: 'computer',
+        variable: 'work_mem',
+        value: '9MB',
+      });
       await tour.ask('set_healing', { after: '10s' });
       await destroy(tour, hostaddr);
       await expect
@@ -85,7 +90,10 @@ export const machineStages: readonly Stage[] = [
       const { shards, comps } = await tour.cluster();
       for (const { nodes } of shards) expect(hostsOf(nodes)).toEqual([1, 2, 3].map((n) => machine(tour, n)));
       expect(new Set(hostsOf(comps)).size).toBe(2);
-      for (const comp of comps) await expectTransfers(loginAt(comp), tour.acknowledged);
+      for (const comp of comps) {
+        await expectTransfers(loginAt(comp), tour.acknowledged);
+        expect(await sqlAt(loginAt(comp), 'SHOW work_mem')).toEqual([{ work_mem: '9MB' }]);
+      }
       expect((await command(tour, 'heal', '--after', 'off')).stdout).toContain('Healing is off');
       await tour.installation.startAgent(hostaddr);
       await tour.expectHealthy();

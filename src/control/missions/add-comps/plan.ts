@@ -12,6 +12,7 @@ import { updateComputeNode } from '../clusters/update-compute-nodes.ts';
 import { startProxies } from '../proxies/start-proxies.ts';
 import { recordedComps, stepPaths, type AddCompsPrepared } from './prepared.ts';
 import { activate } from './steps/activate.ts';
+import { copyVariables } from './steps/copy-variables.ts';
 import { recordComps } from './steps/record-comps.ts';
 import { besideSwitchovers } from '../shared-locks.ts';
 
@@ -32,6 +33,7 @@ export function addCompsPlan(prepared: AddCompsPrepared): Group<Services> {
   return serial('add_comps', `add compute nodes to ${prepared.clusterName}`, [
     parallel('install', 'start the compute nodes', orders.map(startComputeNode)),
     recordComps(prepared, orders),
+    ...(prepared.copiesVariables === true ? [copyVariables(prepared)] : []),
     parallel(
       'connect',
       'connect the compute nodes to the shards',

@@ -62,6 +62,7 @@ export async function prepareAddComps(context: Context, paras: AddCompsParas): P
     shards: shards.length,
     comps: fresh,
     others: compsToUpdate(comps),
+    copiesVariables: true,
     promised: fresh.map(({ instanceId, place }) => ({
       instanceId,
       hostaddr: place.hostaddr,

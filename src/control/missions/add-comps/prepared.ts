@@ -15,6 +15,8 @@ export const addCompsPrepared = Type.Object({
   /** The existing compute nodes of the cluster. */
   others: Type.Array(namedComp),
   promised: promises,
+  /** Absent in jobs of earlier versions. */
+  copiesVariables: Type.Optional(Type.Boolean()),
 });
 
 export type AddCompsPrepared = Type.Static<typeof addCompsPrepared>;

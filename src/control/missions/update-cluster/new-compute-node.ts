@@ -4,9 +4,10 @@ import type { ComputeNode, HostPort } from '../../../base/core/model.ts';
 import { isPassingFault } from '../../../base/engines/faults.ts';
 import { awaitDefinitions } from '../../../base/engines/postgres/definitions.ts';
 import { readDefinitionNames } from '../../../base/engines/postgres/local-data.ts';
-import { alteredSettings, alterSystem } from '../../../base/engines/postgres/settings.ts';
+import { alteredSettings } from '../../../base/engines/postgres/settings.ts';
 import type { ClusterSettings } from '../clusters/cluster-settings.ts';
 import { connectComputeNode } from '../clusters/connect-compute-node.ts';
+import { giveSettings } from '../clusters/give-settings.ts';
 import type { ComputeOrder, Context } from '../clusters/orders.ts';
 import { refreshSnapshot } from '../clusters/refresh-snapshot.ts';
 import { awaitServing } from '../clusters/remake-compute-node.ts';
@@ -147,21 +148,18 @@ async function copySettings(context: Context, made: NewComputeNode, at: HostPort
   const { services, signal } = context;
   const { old, successor } = made;
   const access = await services.catalog.nodeAccess(clusterId(made.clusterId), signal);
-  const settings = await access.postgres(old, signal, alteredSettings);
-  if (settings.size === 0) return;
-  await access.postgres(at, signal, async (session) => {
-    for (const [name, value] of settings) {
-      await alterSystem(session, name, value).catch((error: unknown) => {
-        if (!hasKind(error, 'variable_write')) throw error;
-        return context.note(
-          `the setting ${name} of ${old.name} is dropped: PostgreSQL ${old.to} does not have it`,
-        );
-      });
-    }
-  });
-  const agent = services.agents.of(successor.place);
-  await agent.stop(instanceId(successor.instanceId), 'fast', { signal });
-  await agent.start(instanceId(successor.instanceId), { signal });
+  const node = {
+    ...at,
+    clusterId: clusterId(made.clusterId),
+    instanceId: instanceId(successor.instanceId),
+    agentPort: successor.place.agentPort,
+  };
+  await giveSettings(
+    context,
+    node,
+    await access.postgres(old, signal, alteredSettings),
+    (name) => `the setting ${name} of ${old.name} is dropped: PostgreSQL ${old.to} does not have it`,
+  );
 }
 
 /** For a node that no application has used. Can be repeated. */

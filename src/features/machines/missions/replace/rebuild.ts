@@ -111,6 +111,7 @@ export function rebuildStep(server: ReplacedServer, paras: ReplaceParas): Step<S
               : null,
           );
           if (added === null) return;
+          for (const note of added.notes) await context.note(`${server.name}: ${note}`);
         }
         context.faultPoint('successor');
         if (server.kind === 'storage') await movePrimary(context, move, 'anywhere');
