@@ -41,7 +41,9 @@ async function measure(fleet: BusyFleet, maintained: number): Promise<Result> {
       await event();
       seconds = (performance.now() - begun) / 1000;
     });
-    console.error(`${name}: ${shown(seconds)} s; writes waited at most ${shown(waitMs)} ms`);
+    console.error(
+      `${new Date().toISOString()} ${name}: ${shown(seconds)} s; writes waited at most ${shown(waitMs)} ms`,
+    );
     events.set(name, [...(events.get(name) ?? []), { seconds, waitMs }]);
   };
   for (const machine of fleet.machines.slice(0, maintained)) {
@@ -51,7 +53,7 @@ async function measure(fleet: BusyFleet, maintained: number): Promise<Result> {
   }
   const planned = Math.max(...[...events.values()].flat().map(({ waitMs }) => waitMs));
   const { aborts } = fleet;
-  console.error(aborts);
+  console.error({ aborts, switchovers: await fleet.switchovers() });
 
   const [first, second] = fleet.machines;
   if (first === undefined || second === undefined) throw new Error('there are four machines');

@@ -111,6 +111,17 @@ export class BusyFleet extends JoinedMachines {
     return { acknowledged, lost };
   }
 
+  /** When each primary has moved, and how long each phase took. */
+  async switchovers(): Promise<readonly string[]> {
+    const lists = await Promise.all(
+      (await this.status()).clusters.map(({ cluster_id: id }) => this.client.failovers(id)),
+    );
+    return lists
+      .flatMap((failovers) => failovers.flatMap(({ steps }) => steps.slice(-1)))
+      .map(({ at, text }) => `${at} ${text}`)
+      .toSorted();
+  }
+
   /** The errors that have ended open transactions so far, with their numbers. */
   get aborts(): readonly (readonly [string, number])[] {
     return this.#applications.flatMap(({ pool }) => [...pool.aborts]);

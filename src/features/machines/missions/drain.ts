@@ -16,7 +16,7 @@ import { absenceRecord, readAbsence, writeAbsence } from '../catalog/absences.ts
 import { someOf } from '../core/some-of.ts';
 import { allOf, primaryOf, readFleet, requireMachine, serversOn } from '../queries/fleet.ts';
 import { drainObstacles, unfinishedWork } from './drain-obstacles.ts';
-import { moveStep, primaryMove, primaryMoves } from './primaries.ts';
+import { moveStep, oneByOne, primaryMove, primaryMoves } from './primaries.ts';
 import {
   admitMachine,
   controlChild,
@@ -31,8 +31,6 @@ import {
 
 const codes = { invalid: 70_005 };
 const defaultSeconds = 2 * 3600;
-/** Few, because each switchover is shorter on a machine that has time for it. */
-const switchesAtOnce = 2;
 const storageAtOnce = 4;
 /** Many, because they mostly wait for transactions. */
 const computeAtOnce = 64;
@@ -142,13 +140,7 @@ function drainSteps(paras: Paras, prepared: Prepared): readonly PlanNode<Service
   return [
     markStep(paras, prepared),
     ...(prepared.handsOver ? [leaveStep(address, (manager) => manager.hostaddr === address)] : []),
-    ...inLanes(prepared.moves, {
-      key: 'primaries',
-      title: 'hand over the primaries',
-      atOnce: switchesAtOnce,
-      groupOf: ({ shardId }) => shardId,
-      stepOf: (move) => tried(moveStep(move, 'anywhere')),
-    }),
+    ...oneByOne('hand over the primaries', prepared.moves, (move) => tried(moveStep(move, 'anywhere'))),
     ...inLanes(prepared.compute, {
       key: 'compute',
       title: 'let the compute nodes finish their transactions',

@@ -1,9 +1,9 @@
 import Type from 'typebox';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
-import { shardId } from '../../../base/core/ids.ts';
+import { metadataShardId, shardId } from '../../../base/core/ids.ts';
 import type { JsonObject } from '../../../base/core/json.ts';
 import { underscoreAddress, type StorageNode } from '../../../base/core/model.ts';
-import type { Step } from '../../../control/jobs/plan.ts';
+import { serial, type PlanNode, type Step } from '../../../control/jobs/plan.ts';
 import type { Liveness, Services } from '../../../control/jobs/services.ts';
 import { runJobIfNeeded, type Child } from '../../../control/missions/child-job.ts';
 import type { Context } from '../../../control/missions/clusters/orders.ts';
@@ -113,3 +113,25 @@ export const moveStep = (move: PrimaryMove, fallback: Fallback): Step<Services> 
     children: (context) => switchChildren(context, move),
     run: (context) => movePrimary(context, move, fallback),
   });
+
+/**
+ * A switchover records its new primary while writes wait. So none runs beside that of the metadata, or in the moments after it,
+ * when connections to the catalog are made anew.
+ */
+export function oneByOne(
+  title: string,
+  moves: readonly PrimaryMove[],
+  stepOf: (move: PrimaryMove) => Step<Services>,
+): readonly PlanNode<Services>[] {
+  const isLast = (move: PrimaryMove): number => Number(move.shardId === metadataShardId);
+  const ordered = moves.toSorted((one, other) => isLast(one) - isLast(other));
+  return moves.length === 0
+    ? []
+    : [
+        serial(
+          'primaries',
+          title,
+          ordered.map((move) => stepOf(move)),
+        ),
+      ];
+}

@@ -27,7 +27,7 @@ import {
   type FleetShard,
   type Server,
 } from '../queries/fleet.ts';
-import { moveStep, primaryMove, primaryMoves } from './primaries.ts';
+import { moveStep, oneByOne, primaryMove, primaryMoves } from './primaries.ts';
 import {
   admitMachine,
   controlChild,
@@ -133,13 +133,7 @@ function returnSteps(
       stepOf: catchUpStep,
     }),
     serveStep(address, [...storage, ...compute]),
-    ...inLanes(moves, {
-      key: 'primaries',
-      title: 'spread the primaries',
-      atOnce: 1,
-      groupOf: ({ shardId }) => shardId,
-      stepOf: (move) => goingOn(moveStep(move, 'only there')),
-    }),
+    ...oneByOne('spread the primaries', moves, (move) => goingOn(moveStep(move, 'only there'))),
     checkStep(address),
   ];
 }
