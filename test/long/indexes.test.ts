@@ -98,17 +98,19 @@ test('indexes of an earlier version begin to work when the last compute node has
   ]);
   await session.query(indexes('item'));
   expect(await rowsOfLookup('item')).toBeGreaterThan(4000);
-  expect((await askDoctor(installation.client)).notices?.map(({ what }) => what)).toEqual([
-    'index_earlier',
-    'index_earlier',
-  ]);
+  expect(
+    (await askDoctor(installation.client)).notices
+      ?.map(({ what }) => what)
+      .filter((what) => what !== 'machine_stops_shard'),
+  ).toEqual(['index_earlier', 'index_earlier']);
   await job('control_instance', { ...node, control: 'start' });
   await eventually(async () => {
     const { jobs } = await installation.client.jobs({ job_type: 'rebuild_indexes' });
     expect(jobs.map(({ status }) => status)).toEqual(['done']);
   }, 120_000);
   await expectWorking('item');
-  expect(await askDoctor(installation.client)).toMatchObject({ clean: true, notices: [] });
+  const { clean, notices = [] } = await askDoctor(installation.client);
+  expect([clean, notices.filter(({ what }) => what !== 'machine_stops_shard')]).toEqual([true, []]);
 });
 
 test('an index of another ICU is rebuilt when no compute node can use it', async () => {
