@@ -30,7 +30,7 @@ import type { ManagerOrder } from './manager-main.ts';
 import { compiled, served, startServer, type ServerProcess } from './server-process.ts';
 import { templateCache } from './template-cache.ts';
 
-const managerPort = 35_001;
+export const managerPort = 35_001;
 const agentPort = 35_002;
 const pollMs = 20;
 

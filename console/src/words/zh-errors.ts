@@ -202,7 +202,10 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
   ],
   copied_table_busy: ['表上的事务没有结束，无法停止写入。', '结束消息中列出的会话，或在较空闲时重新发送。'],
   operation_not_found: ['代理没有此键的操作。', '它已被删除或早已结束：重新开始。'],
-  fleet_changed: ['预览该文件之后，集群发生了变化。', '重新应用该文件，并检查新的差异。'],
+  fleet_changed: [
+    '预览该文件之后，集群发生了变化。',
+    '请重新运行 `kluster apply`，不要使用 `kluster job retry`。它会显示新的差异，并完成剩余的更改。',
+  ],
   variables_unreadable: [
     '只有集群的服务器知道其参数，而它们没有应答。',
     '启动或修复消息中提到的服务器（kluster status），然后重新导出。',

@@ -161,11 +161,11 @@ export async function parasFromFlags(
 }
 
 /** The text of the file that a flag names. */
-export async function documentIn(flag: string, path: string): Promise<string> {
+export async function documentIn(flag: string, path: string, { mayBeSecret = true } = {}): Promise<string> {
   const bytes = await (path === '-' ? buffer(process.stdin) : readFile(path)).catch((error: unknown) => {
     // The error names the path, and people give the secret itself in its place.
     const reason =
-      /^[./~]|\.[a-z]{2,4}$/.test(path) && !/[:@]/.test(path)
+      !mayBeSecret || (/^[./~]|\.[a-z]{2,4}$/.test(path) && !/[:@]/.test(path))
         ? errorText(error)
         : errorText(error).replace(/, open '.*/s, '');
     throw new KlusterError(

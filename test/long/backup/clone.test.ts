@@ -1,8 +1,13 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { ManagerClient } from '../../../src/base/client/index.ts';
+import { clusterId } from '../../../src/base/core/ids.ts';
 import type { JsonObject } from '../../../src/base/core/json.ts';
+import { clusterScope } from '../../../src/control/catalog/trust/credentials.ts';
 import { answered } from '../../chaos/support/answered.ts';
-import { succeeds } from '../../support/command-line.ts';
+import { catalogAccount } from '../../support/catalog/catalog-account.ts';
+import { kluster, succeeds } from '../../support/command-line.ts';
+import { managerPort } from '../../support/installation-process.ts';
 import { timeAfterCommits } from '../../support/time-after-commits.ts';
 import { loginAt, one, patienceMs, sqlAt, Tour } from '../../support/tours/tour.ts';
 
@@ -36,10 +41,10 @@ const refusal = (paras: JsonObject, jobType = 'clone_cluster') =>
 const names = async () => (await tour.client.clusters()).map(({ nick_name: name }) => name);
 
 /** Deletes the clone. */
-async function takeClone() {
-  const { shards, comps, ha_mode: mode } = await tour.cluster('copy');
+async function takeClone(name = 'copy') {
+  const { shards, comps, ha_mode: mode } = await tour.cluster(name);
   const rows = await sqlAt(loginAt(one(comps[0])), 'SELECT id FROM t ORDER BY id');
-  await tour.done('delete_cluster', { cluster_id: 'copy' });
+  await tour.done('delete_cluster', { cluster_id: name });
   return { mode, nodes: shards.map(({ nodes }) => nodes.length), ids: rows.map((row) => Number(row['id'])) };
 }
 
@@ -108,6 +113,37 @@ test('a clone has the shards and the rows of its time', async () => {
   expect(await takeClone()).toEqual({ mode: 'no_rep', nodes: [1], ids: [1, 2] });
 });
 
+test('a clone keeps its data if its name is taken, and is not for a token of its source to cancel', async () => {
+  const set = (variable: string, value: string) =>
+    tour.change('set_cluster_variable', { machine_type: 'storage', shard_id: 'shard_1', variable, value });
+  await set('collation_server', 'utf8mb4_bin');
+  await set('character_set_server', 'latin1');
+  await set('innodb_buffer_pool_size', String(96 * 2 ** 20));
+  const home = tour.installation.home.directory;
+  const { stdout, stderr } = await kluster(home, ['export']);
+  expect(stdout).toContain('collation_server: latin1_swedish_ci');
+  expect(stderr).toContain('innodb_buffer_pool_size of the nodes of shard 1 is left out');
+  const id = await tour.submit('clone_cluster', clone({}));
+  await expect(
+    tour.client.preview({ job_type: 'apply_fleet', paras: { fleet: 'clusters: { copy: {} }' } }),
+  ).rejects.toThrow(`job ${String(id)} is making`);
+  const { token } = await tour.client.createToken({ name: 'shop', role: 'operator', clusters: [tour.id] });
+  await expect(
+    new ManagerClient({ url: `http://${network}.1:${String(managerPort)}`, token }).cancel(id),
+  ).rejects.toMatchObject({ kind: 'forbidden' });
+  await tour.client.revokeToken('shop');
+  const isBegun = ({ path, state }: { path: string; state: string }) =>
+    path === 'clone_cluster/create' && state === 'running';
+  await tour.installation.when(id, 'at create', ({ steps }) => steps.some(isBegun), patienceMs);
+  await tour.ask('rename_cluster', { cluster_id: tour.id, nick_name: 'copy' });
+  const { notes } = await tour.succeeded(id);
+  await tour.ask('rename_cluster', { cluster_id: tour.id, nick_name: 'shop' });
+  expect(notes.join()).toMatch(
+    /innodb_buffer_pool_size of shard_1 is not copied.*so the clone is called cluster_/,
+  );
+  expect((await takeClone((await names()).find((name) => name !== 'shop'))).ids).toEqual([1, 2]);
+});
+
 test.each(['create', 'restore'])('a clone that is cancelled at the step %s leaves nothing', async (key) => {
   const id = await tour.submit('clone_cluster', clone({}));
   const isThere = ({ path, work }: { path: string; work: unknown }) =>
@@ -137,8 +173,21 @@ test('a clone survives its manager, and has all commits although the clock of th
   expect(await takeClone()).toEqual({ mode: 'rbr', nodes: [3], ids: [1, 2, 3] });
 });
 
-test('a deleted cluster is cloned from its backups', async () => {
+test('the timestamp of backup_cluster has no later commit, and a deleted cluster is cloned from its backups', async () => {
+  const { attachment } = await tour.done('backup_cluster', { backup_cluster_name: 'shop' });
+  await tour.sql('INSERT INTO t VALUES (4)');
+  const old = { backup_cluster_name: 'shop', nick_name: 'copy', timestamp: attachment?.['timestamp'] };
+  await tour.done('restore_new_cluster', old);
+  const { cluster_id: id, comps } = await tour.cluster('copy');
+  const account = await catalogAccount(tour.installation.home, clusterScope(clusterId(id)), 'application');
+  expect(await sqlAt({ ...loginAt(one(comps[0])), ...account }, 'SELECT max(id)::text AS id FROM t')).toEqual(
+    [{ id: '3' }],
+  );
+  await tour.done('delete_cluster', { cluster_id: 'copy' });
   await tour.change('delete_cluster');
+  expect(
+    JSON.stringify((await tour.client.preview({ job_type: 'restore_new_cluster', paras: old })).prepared),
+  ).toContain('"ha_mode":"rbr"');
   await refusal({}).toThrow(/restore_time is missing.*ha_mode is missing/);
   await tour.done(
     'clone_cluster',

@@ -121,7 +121,7 @@ test('the next run finishes one that has lost its command and its manager, and t
   await installation.when(id, 'at the second cluster', ({ steps }) => steps.some(makesSecond), 300_000);
   await installation.client.cancel(id);
   expect(await applied(first(), '--secrets-file', secrets)).toMatch(
-    /^\+ 商店 2: create.*\n~ 商店 2: set back_log of shard 2 to 120\n2 changes/,
+    /^\+ 商店 2: create.*\n~ 商店 2: set back_log of shard 2 to 120\n(note: .*\n)*2 changes/,
   );
   const cancelled = await installation.client.job(id);
   expect(cancelled.steps.filter(({ state }) => state === 'undone').map(({ title }) => title)).toEqual([
@@ -145,12 +145,48 @@ test('the export changes nothing, however an editor saves it', async () => {
     expect(await apply(content, '--prune')).toMatchObject({ exitCode: 0, stdout: 'nothing to do\n' });
 });
 
+test('what would surprise is refused or noted', async () => {
+  expect(exported).toMatch(/cpu_cores: 0\n.*install_pooler: false\n.*conf_degrade_state: ON/s);
+  expect((await kluster(installation.home.directory, ['apply', 'typo'])).stderr).toContain('typo');
+  expect(
+    (await apply('clusters: { Shop: { ha_mode: no_rep, shards: 1, nodes: 1, comps: 1 } }')).stderr,
+  ).toContain('write shop');
+  const key = await fileWith(
+    `clusters: { 商店 2: { backup_encrypt_key: ${password}-long } }`,
+    'secrets.yaml',
+  );
+  expect((await apply('clusters: { 商店 2: {} }', '--secrets-file', key)).stderr).toContain(
+    'encrypt is missing',
+  );
+  expect((await apply(exported.replace('days: 14', 'days: 1'), '--yes')).stdout).toMatch(
+    /only with --prune: keep backups for 1 days instead of 14.*\nnothing to do/,
+  );
+  expect((await apply(exported.replace('back_log: 120', 'back_log: 130'), '--dry-run')).stdout).toContain(
+    'nodes restart to set back_log',
+  );
+  const bucket = await fileWith(
+    'backup_storages: { s: { user_name: AKIAEXAMPLE, passwd: hunter2 } }',
+    'secrets.yaml',
+  );
+  const { stdout } = await apply(
+    'backup_storages: { s: { stype: S3, hostaddr: 127.0.163.9, bucket: pail } }',
+    '--dry-run',
+    '--json',
+    '--secrets-file',
+    bucket,
+  );
+  expect(stdout).toContain('create_backup_storage');
+  expect(stdout).not.toContain('AKIAEXAMPLE');
+});
+
 test('a cluster grows, and its new nodes get the variables', async () => {
   const larger = first()
     .replace('nodes: 3', 'nodes: 4\n    comps: 2\n    install_pooler: on')
     .replace('64M', '96M')
     .replace('shards: 2', 'shards: 3');
-  expect(await applied(larger)).toContain('add 1 compute node');
+  const shown = await applied(larger);
+  expect(shown).toContain('add 1 compute node');
+  expect(shown).not.toContain('set work_mem');
   const { stdout, stderr } = await kluster(installation.home.directory, ['export']);
   expect(stderr).toBe('');
   expect(stdout).toMatch(
@@ -183,11 +219,42 @@ test('only flags remove something', async () => {
   await expectHealthy(installation.client, 120_000, isIdle);
 });
 
+test('nodes are not counted while a job adds one, and one that is down goes before a variable is set', async () => {
+  const { cluster_id, shards } = await installation.client.cluster('shop');
+  const id = await installation.submit('add_nodes', { cluster_id, shard_id: shards[0]?.shard_id, nodes: 1 });
+  expect((await apply('clusters: { shop: { nodes: 2 } }', '--prune', '--yes')).stderr).toContain(
+    'until the job of the type add_nodes has ended',
+  );
+  expect((await installation.ended(id, 300_000)).status).toBe('done');
+  const known = new Set(shards[0]?.nodes.map(({ port }) => port));
+  const added = (await installation.client.cluster('shop')).shards[0]?.nodes.find(
+    ({ port }) => !known.has(port),
+  );
+  await command(
+    'control-instance',
+    '--hostaddr',
+    String(added?.hostaddr),
+    '--port',
+    String(added?.port),
+    '--machine-type',
+    'storage',
+    '--control',
+    'stop',
+    '--watch',
+  );
+  const edited = (await command('export'))
+    .replace('nodes: 4', 'nodes: 3')
+    .replace(/long_query_time: .*/, 'long_query_time: 2');
+  expect(await applied(edited, '--prune')).toMatch(
+    /^- shop: remove one of the 4 nodes.*\n~ shop: set long_query_time/,
+  );
+});
+
 test('a job makes no other changes than those that were confirmed', async () => {
-  const fleet = 'clusters: { shop: { backup: { days: 3 } } }';
+  const fleet = 'clusters: { shop: { backup: { days: 30 } } }';
   const { prepared } = await installation.client.preview({ job_type: 'apply_fleet', paras: { fleet } });
   const [, digest] = /"digest":"(\w+)"/.exec(JSON.stringify(prepared)) ?? [];
-  await command('update-backup-retention', '--cluster-id', 'shop', '--days', '3');
+  await command('update-backup-retention', '--cluster-id', 'shop', '--days', '30');
   await expect(installation.submit('apply_fleet', { fleet, digest })).rejects.toMatchObject({
     kind: 'fleet_changed',
   });

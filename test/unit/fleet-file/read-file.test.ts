@@ -7,7 +7,13 @@ import { creationOf } from '../../../src/control/missions/shapes/creation.ts';
 import { shapeChanges } from '../../../src/control/missions/shapes/shape-changes.ts';
 import type { Shape } from '../../../src/control/missions/shapes/shape.ts';
 import { Problems } from '../../../src/features/fleet-file/core/problems.ts';
+import { withoutSecrets } from '../../../src/features/fleet-file/core/storage-secrets.ts';
 import { readYaml, writeYaml } from '../../../src/features/fleet-file/core/yaml-tree.ts';
+import {
+  compareBackups,
+  newClusterBackups,
+} from '../../../src/features/fleet-file/missions/compare-backups.ts';
+import { compareVariables } from '../../../src/features/fleet-file/missions/compare-variables.ts';
 import { secretsFor } from '../../../src/features/fleet-file/missions/compare-storages.ts';
 import { applyParas } from '../../../src/features/fleet-file/missions/parameters.ts';
 import { readFleetFile } from '../../../src/features/fleet-file/missions/read-file.ts';
@@ -152,6 +158,7 @@ test.each([
   ['clusters: {}\n---\nclusters: {}\n', /^line 3 is in a second document/],
   ['clusters: &a\n  shop: *a\n', /^line 2 is an unknown alias/],
   ['clusters:\n  shop: { comps: !env N }\n', /^line 2 is tagged/],
+  ['backup_storages:\n  s: { stype: s3, user_name: AKIA }\n', /user_name is a secret/],
   ['clusters:\n  - shop\n', /^line 1: clusters is a list/],
   [savedText(Buffer.from('clusters:\n  caf\u00e9: {}\n', 'latin1')), /^line 2 is in an unknown encoding/],
 ])('%j is refused', async (text, expected) => {
@@ -203,6 +210,10 @@ describe('secrets', () => {
     'passwd: hunter2',
     'backup_encrypt_key: hunter2',
     'app.salt: hunter2',
+    'computer: { jit: no, app.salt: hunter2 }',
+    '"app.salt" : hunter2',
+    '"app\\x2esalt": hunter2',
+    's: { stype: S3, user_name: hunter2 }',
     'hostaddr: sftp://a:hunter2@h',
   ])('a file with %s is not recorded', (line) => {
     expect(JSON.stringify(shownParas(applyParas, { fleet: `${plain}      ${line}` }))).not.toContain(
@@ -220,7 +231,11 @@ describe('secrets', () => {
     const stored = storageRequest(address);
     expect(vaultAddress({ ...stored, stype: request.stype })).toEqual(address);
     const present = { name: 'a', type: request.stype, address };
-    expect(secretsFor({ ...stored, path: '/c' }, present)).toEqual({ passwd: 'hunter2' });
+    const open = withoutSecrets(request.stype, stored);
+    const secrets = { passwd: 'hunter2', ...(request.stype === 'S3' && { user_name: 'ann' }) };
+    expect({ ...open, ...secrets }).toEqual(stored);
+    expect(Object.keys(open).filter((key) => key in secrets)).toEqual([]);
+    expect(secretsFor({ ...open, path: '/c' }, present)).toEqual(secrets);
     expect(secretsFor({ ...stored, hostaddr: 'fd00::2' }, present)).toEqual({});
   });
 });
@@ -246,6 +261,55 @@ describe('changes', () => {
       'add 2 shards with 3 nodes',
       'add 1 node to the 3 of shard 1',
     ]);
+  });
+
+  test('each change of a number knows the number before it', async () => {
+    const changes = shapeChanges(have, await wanted('shards: 4, nodes: [4, 2, 3, 4], comps: 1', have));
+    expect(changes.map(({ jobType, count }) => `${jobType} ${String(count)}`)).toEqual([
+      'delete_comp 2',
+      'delete_node 4',
+      'delete_node 3',
+      'add_shards 2',
+      'add_shards 3',
+      'add_nodes 3',
+    ]);
+  });
+
+  test('the own limit of the compute nodes goes only as a removal', async () => {
+    const own = { ...have, settings: { ...have.settings, comp_cpu_cores: 1 } };
+    expect(shapeChanges(own, await wanted('cpu_cores: 2', own))).toMatchObject([
+      { removes: true, paras: { machine_type: 'computer', cpu_cores: 2 } },
+    ]);
+    expect(shapeChanges(own, await wanted('cpu_cores: 2, comp_cpu_cores: 1', own))).toEqual([]);
+    expect(shapeChanges(own, await wanted('', own))).toEqual([]);
+  });
+
+  test('a shorter retention is a removal, and a longer one does not wait for it', () => {
+    const changes = compareBackups({ days: 3, backups: 5 }, newClusterBackups, { getsShards: false });
+    expect(changes.map(({ paras, removes }) => [paras, removes])).toEqual([
+      [{ days: 7, backups: 5 }, undefined],
+      [{ days: 3, backups: 5 }, true],
+    ]);
+    expect(changes[1]?.title).toContain('3 days instead of 7');
+  });
+
+  const nodeWith = (values: Record<string, string>) => {
+    const all = new Map(Object.entries(values));
+    return { node: { hostaddr: '', port: 0 }, all, own: all, secret: [], sizes: [] };
+  };
+
+  test('what an export leaves out is not reset, and a new compute node needs no variables', async () => {
+    const shape = await wanted('comps: 3, variables: { computer: { jit: off } }', have);
+    const comps = [
+      nodeWith({ jit: 'off', a: '1', b: '1', c: '1' }),
+      nodeWith({ jit: 'off', a: '1', b: '2' }),
+    ];
+    const changes = compareVariables(
+      shape,
+      { shards: [[nodeWith({ d: '1' }), nodeWith({})], [nodeWith({})]], comps, silences: [] },
+      { meaning: (_type, _name, value) => value, earlier: shapeChanges(have, shape) },
+    );
+    expect(changes.map(({ title }) => title)).toEqual(['reset a of the compute nodes']);
   });
 
   test('a new cluster gets afterwards what create_cluster cannot make', async () => {

@@ -4,7 +4,7 @@ export const fleetFileErrors = {
     code: 70001,
     status: 409,
     meaning: 'The clusters have changed since the preview of the file.',
-    hint: 'Apply the file again, and check the new difference.',
+    hint: 'Run `kluster apply` again, also in place of `kluster job retry`. It shows the new difference, and makes the remaining changes.',
   },
   variables_unreadable: {
     code: 70001,

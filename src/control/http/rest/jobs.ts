@@ -209,8 +209,9 @@ class JobRoutes<Services> {
     await audited(this.asked(request), { action: 'cancel a job', paras: { job_id: id } }, async () => {
       requireRole(request, 'operator', 'cancel a job');
       const { jobType, paras } = await this.visible(request, id);
-      // The job names only one cluster of its pair.
-      if (this.jobTypes.mission(jobType)?.touches === 'pair')
+      // Such a job changes more than the clusters that it names.
+      const touches = this.jobTypes.mission(jobType)?.touches;
+      if (touches === 'pair' || touches === 'installation')
         await requireParsedClusters(request, this.jobTypes.find(jobType), { paras, server: this.server });
       requireLeader(this.server.leadership, 'cancel a job');
       await this.server.jobs.cancel(id);

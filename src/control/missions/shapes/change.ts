@@ -27,6 +27,8 @@ export const Change = Type.Object({
   subject: Type.String(),
   /** The place of its shard in the cluster, from 0. */
   shard: Type.Optional(Type.Integer()),
+  /** How many shards, nodes or compute nodes there must be before it. */
+  count: Type.Optional(Type.Integer()),
   removes: Type.Optional(Type.Boolean()),
 });
 export type Change = Type.Static<typeof Change>;

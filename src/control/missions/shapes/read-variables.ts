@@ -10,6 +10,7 @@ import {
 import { seriesOf } from '../../../base/core/versions/mysql-versions.ts';
 import { newestOf } from '../../../base/core/versions/version-order.ts';
 import { mysqlSizes } from '../../../base/engines/mysql/profile.ts';
+import { readComparedValues } from '../../../base/engines/mysql/replication/clone-conditions.ts';
 import { serverVersion } from '../../../base/engines/mysql/server-version.ts';
 import { engineOfMachine, serverSettings } from '../../../base/engines/server-settings.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
@@ -37,6 +38,8 @@ export interface NodeVariables {
   readonly own: Variables;
   /** The names of those that may hold a secret. */
   readonly secret: readonly string[];
+  /** The names of the sizes that were set on this node apart from its cluster. */
+  readonly sizes: readonly string[];
   /** Of MySQL. */
   readonly version?: string;
 }
@@ -108,7 +111,10 @@ async function readNode(
   whole: WholeCluster,
 ): Promise<Omit<NodeVariables, 'node'>> {
   const engine = serverSettings[engineOfMachine[type]];
-  const all = await engine.chosen(session);
+  const all = new Map(await engine.chosen(session));
+  // A character set and a collation overwrite each other, so one of the stored values may be outdated.
+  if (type === 'storage')
+    for (const [name, value] of await readComparedValues(session)) if (all.has(name)) all.set(name, value);
   const chosen = [...all].filter(
     ([name, value]) =>
       engine.whyRefused(name, value) === undefined &&
@@ -120,6 +126,7 @@ async function readNode(
     all,
     own,
     secret: chosen.flatMap(([name]) => (own.has(name) ? [] : [name])),
+    sizes: [...all.keys()].filter((name) => sizeParameterOf(type, name) !== undefined),
     ...(type === 'storage' && { version: await serverVersion(session) }),
   };
 }
@@ -134,6 +141,10 @@ function isDerived(name: string, value: string, { settings }: WholeCluster): boo
       storage.maxConnections !== undefined && mysqlSizes({ profile, ...storage })[name] === Number(value),
   );
 }
+
+/** Those that all have with the same value. */
+export const commonTo = ([first, ...others]: readonly Variables[]): Variables =>
+  new Map([...(first ?? [])].filter(([name, value]) => others.every((other) => other.get(name) === value)));
 
 /** The versions of MySQL that the primaries run, or the replicas that answer in their place. */
 export const versionsIn = ({ shards }: ClusterVariables): readonly string[] =>

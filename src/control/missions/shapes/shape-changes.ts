@@ -36,7 +36,7 @@ function compChanges({ settings: { comps: from } }: Shape, { settings }: WantedS
   if (to <= from)
     return downTo(from, to).map((count) => {
       const title = `remove one of ${counted(count, 'compute node')}`;
-      return { ...common, title, jobType: 'delete_comp', paras: {}, removes: true };
+      return { ...common, title, jobType: 'delete_comp', paras: {}, count, removes: true };
     });
   const title = `add ${counted(to - from, 'compute node')} to ${String(from)}`;
   return [
@@ -44,6 +44,7 @@ function compChanges({ settings: { comps: from } }: Shape, { settings }: WantedS
       ...common,
       title,
       jobType: 'add_comps',
+      count: from,
       paras: { comps: to - from, ...(list && { computer_iplists: list }) },
     },
   ];
@@ -53,7 +54,7 @@ function shardChanges({ shards, settings }: Shape, wanted: WantedShape): readonl
   const common = { subject: 'shards' };
   const removals = downTo(shards.length, wanted.shards.length).map((count) => {
     const title = `remove the last of ${counted(count, 'shard')}`;
-    return { ...common, title, jobType: 'delete_shard', paras: {}, shard: count - 1, removes: true };
+    return { ...common, title, jobType: 'delete_shard', paras: {}, shard: count - 1, count, removes: true };
   });
   const usual = shards.at(-1)?.nodes ?? (settings.ha_mode === 'no_rep' ? 1 : comfortableNodes);
   // One job adds the shards that follow each other with equal numbers of nodes.
@@ -65,8 +66,9 @@ function shardChanges({ shards, settings }: Shape, wanted: WantedShape): readonl
   }
   return [
     ...removals,
-    ...runs.map((run) => ({
+    ...runs.map((run, index) => ({
       ...common,
+      count: runs.slice(0, index).reduce((sum, earlier) => sum + earlier.shards, shards.length),
       title: `add ${counted(run.shards, 'shard')} with ${counted(run.nodes, 'node')}`,
       jobType: 'add_shards',
       paras: { ...run, ...storageMachines(wanted.settings) },
@@ -81,7 +83,7 @@ function nodeChanges({ shards }: Shape, wanted: WantedShape): readonly Change[] 
     if (to <= from)
       return downTo(from, to).map((count) => {
         const title = `remove one of the ${counted(count, 'node')} of ${shardText(shard)}`;
-        return { ...common, title, jobType: 'delete_node', paras: {}, removes: true };
+        return { ...common, title, jobType: 'delete_node', paras: {}, count, removes: true };
       });
     const title = `add ${counted(to - from, 'node')} to the ${String(from)} of ${shardText(shard)}`;
     return [
@@ -89,6 +91,7 @@ function nodeChanges({ shards }: Shape, wanted: WantedShape): readonly Change[] 
         ...common,
         title,
         jobType: 'add_nodes',
+        count: from,
         paras: { nodes: to - from, ...storageMachines(wanted.settings) },
       },
     ];
@@ -136,11 +139,27 @@ const limitText = ({ cpu_cores: cores, cpu_limit_mode: mode }: Limit): string =>
 function cpuChanges(have: ShapeSettings, wanted: ShapeSettings): readonly Change[] {
   return (['storage', 'computer'] as const).flatMap((type) => {
     const from = limitOf(type, have, noLimit);
-    const to = limitOf(type, wanted, from);
-    if (limitText(from) === limitText(to)) return [];
-    const title = `change the processors of ${type === 'storage' ? 'storage' : 'compute'} nodes from ${limitText(from)} to ${limitText(to)}`;
-    return [{ title, jobType: 'resize_cluster', paras: { ...to, machine_type: type }, subject: 'cpu_cores' }];
+    // The own limit of the compute nodes is removed like a variable that is not wanted any more.
+    const { comp_cpu_cores: cores, comp_cpu_limit_mode: mode } = have;
+    const own = {
+      ...(cores !== undefined && { comp_cpu_cores: cores }),
+      ...(mode && { comp_cpu_limit_mode: mode }),
+    };
+    const kept = limitOf(type, { ...own, ...wanted }, from);
+    return [
+      ...limitChanges(type, from, kept),
+      ...limitChanges(type, kept, limitOf(type, wanted, from)).map((change) => ({
+        ...change,
+        removes: true,
+      })),
+    ];
   });
+}
+
+function limitChanges(type: MachineType, from: Limit, to: Limit): readonly Change[] {
+  if (limitText(from) === limitText(to)) return [];
+  const title = `change the processors of ${type === 'storage' ? 'storage' : 'compute'} nodes from ${limitText(from)} to ${limitText(to)}`;
+  return [{ title, jobType: 'resize_cluster', paras: { ...to, machine_type: type }, subject: 'cpu_cores' }];
 }
 
 function poolerChanges(have: ShapeSettings, wanted: ShapeSettings): readonly Change[] {

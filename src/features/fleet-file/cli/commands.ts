@@ -52,7 +52,7 @@ export function addFleetCommands(program: Command, context: CliContext): void {
     .option('-y, --yes', 'make the changes without asking')
     .option(
       '--prune',
-      'also remove the shards, nodes, poolers, variables and backup storages that the file lacks',
+      'also remove shards, nodes, poolers, variables and backup storages, and keep fewer backups, as the file says',
     )
     .option(
       '--delete-clusters <names>',
@@ -71,7 +71,7 @@ async function apply(context: CliContext, file: string, options: ApplyOptions): 
   if (file === '-' && secretsFile === '-')
     throw usageError('only one of the two files can be the standard input');
   const paras = {
-    fleet: await documentIn('<file>', file),
+    fleet: await documentIn('the argument of apply', file, { mayBeSecret: false }),
     ...(secretsFile !== undefined && { secrets: await documentIn('--secrets-file', secretsFile) }),
     prune,
     delete_clusters: deleteClusters,

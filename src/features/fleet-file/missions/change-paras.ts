@@ -5,6 +5,7 @@ import type { Scope } from '../../../control/missions/shapes/read-variables.ts';
 import { updateShardDegradeConf } from '../../../control/missions/update-shard-degrade-conf.ts';
 import { updateBackupRetention } from '../../backups/missions/backup/update-retention.ts';
 import { secretsFor } from './compare-storages.ts';
+import { requireSteadyCounts } from './node-counts.ts';
 import type { FleetChange } from './parameters.ts';
 import type { Secrets } from './read-secrets.ts';
 
@@ -26,6 +27,7 @@ export async function changeParas(
   }
   const { computer_password, backup_encrypt_key } = secrets.clusters.get(of)?.values ?? {};
   if (jobType === 'create_cluster') return { ...paras, computer_password };
+  await requireSteadyCounts(scope, change);
   return {
     ...(await parasOf(scope, cluster(), change)),
     ...(paras['enable_backup_encrypt'] === true && { backup_encrypt_key }),

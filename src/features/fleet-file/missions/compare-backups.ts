@@ -14,6 +14,16 @@ export const newClusterBackups: BackupSettings = {
   encrypt: false,
 };
 
+type Retention = Pick<BackupSettings, 'days' | 'backups'>;
+
+function retentionChanges(from: Retention, to: Retention): readonly Change[] {
+  const instead = (key: keyof Retention): string =>
+    from[key] === to[key] ? '' : ` instead of ${String(from[key])}`;
+  if (from.days === to.days && from.backups === to.backups) return [];
+  const title = `keep backups for ${String(to.days)} days${instead('days')}, and at least ${String(to.backups)}${instead('backups')}`;
+  return [{ subject: 'backup days', jobType: 'update_backup_retention', paras: { ...to }, title }];
+}
+
 /** The backup comes last, so that it has the other settings. */
 export function compareBackups(
   wanted: FileCluster['backup'],
@@ -41,13 +51,16 @@ export function compareBackups(
       { time_period_str: window },
       `back up daily at ${window} UTC`,
     );
-  if (days !== have.days || backups !== have.backups)
-    add(
-      'days',
-      'update_backup_retention',
-      { days, backups },
-      `keep backups for ${String(days)} days, and at least ${String(backups)}`,
-    );
+  // What keeps more does not wait for --prune.
+  const longer = { days: Math.max(days, have.days), backups: Math.max(backups, have.backups) };
+  changes.push(
+    ...retentionChanges(have, longer),
+    ...retentionChanges(longer, { days, backups }).map((change) => ({
+      ...change,
+      title: `${change.title}, and delete the others`,
+      removes: true,
+    })),
+  );
   if (encrypt !== have.encrypt)
     add(
       'encrypt',

@@ -12,8 +12,9 @@ import {
   type ClusterVariables,
 } from '../../../control/missions/shapes/read-variables.ts';
 import { counted, shapeChanges } from '../../../control/missions/shapes/shape-changes.ts';
+import { isSameName } from '../../backups/missions/clone/coming-names.ts';
 import type { Place } from '../core/problems.ts';
-import { calledIn, type PresentCluster } from '../queries/read-fleet.ts';
+import { calledIn, type ListedCluster, type PresentCluster } from '../queries/read-fleet.ts';
 import { compareBackups, newClusterBackups } from './compare-backups.ts';
 import { askMeanings, compareVariables, type Advisers } from './compare-variables.ts';
 import type { Comparison, Difference } from './comparison.ts';
@@ -30,7 +31,8 @@ export async function compareCluster(
   if (backup.storage !== undefined && !storages.includes(backup.storage))
     cluster.backupSection.report('storage', shownValue(backup.storage), 'must be one of backup_storages');
   const [found, ...others] = calledIn(fleet.clusters, name);
-  if (found === undefined) return newCluster(comparison, cluster);
+  checkKey(comparison, cluster, found);
+  if (found === undefined) return isFreeName(comparison, cluster) ? newCluster(comparison, cluster) : [];
   const twin = name === found.name ? undefined : file.clusters.find((other) => other.name === found.name);
   if (others.length > 0)
     problems.add(
@@ -43,6 +45,33 @@ export async function compareCluster(
   else if (typeof found.present === 'string') problems.add(section.place, 'not ready', found.present);
   else return existingCluster(comparison, cluster, found.present);
   return [];
+}
+
+function isFreeName({ fleet, file, problems }: Comparison, { name, section }: FileCluster): boolean {
+  const coming = fleet.coming.find((one) => isSameName(one.name, name));
+  const alike = fleet.clusters.find(
+    (one) =>
+      [one.name, one.nickName].some((own) => isSameName(own, name)) &&
+      file.clusters.every((other) => other.name !== one.key),
+  );
+  if (coming !== undefined)
+    problems.add(section.place, 'not ready', `job ${String(coming.job)} is making a cluster with this name`);
+  else if (alike !== undefined)
+    problems.add(section.place, 'nearly the name of a cluster', `write ${alike.key}, or choose another name`);
+  return coming === undefined && alike === undefined;
+}
+
+/** Who gives a key expects encrypted backups. */
+function checkKey(
+  { secrets, note }: Comparison,
+  { name, backup, backupSection }: FileCluster,
+  found: ListedCluster | undefined,
+): void {
+  if (secrets.clusters.get(name)?.values?.backup_encrypt_key === undefined) return;
+  const isEncrypted = typeof found?.present === 'object' && found.present.backup.encrypt;
+  if (backup.encrypt === false) note(`${name}: backup_encrypt_key is not used, because encrypt is false`);
+  else if (backup.encrypt === undefined && !isEncrypted)
+    backupSection.report('encrypt', undefined, 'the secrets have a key: write true to use it, or false');
 }
 
 /** The line that asks for a change. */
@@ -116,7 +145,7 @@ async function newCluster(comparison: Comparison, cluster: FileCluster): Promise
     { change: creation, place: section.place, isDependent: false },
     ...[...changes, ...compareBackups(cluster.backup, newClusterBackups, { getsShards: false })].map(
       (change) => ({
-        change: { ...change, of: name },
+        change: { ...change, of: name, removes: false },
         place: placeOf(cluster, change),
         isDependent: true,
       }),
@@ -129,8 +158,8 @@ async function existingCluster(
   cluster: FileCluster,
   present: PresentCluster,
 ): Promise<readonly Difference[]> {
-  const { problems, fleet } = comparison;
-  const { whole, shape, shards, backup } = present;
+  const { problems, fleet, note } = comparison;
+  const { whole, shape, shards, backup, isStandby } = present;
   const wanted = wantedShape(cluster, shape, problems);
   const variables = await readVariables(comparison, whole, shards);
   checkServers(comparison, cluster, variables);
@@ -144,8 +173,14 @@ async function existingCluster(
   const changes = [
     ...earlier,
     ...compareVariables(wanted, variables, { meaning, earlier }),
-    ...compareBackups(cluster.backup, backup, { getsShards: wanted.shards.length > shards.length }),
-  ];
+    ...compareBackups(cluster.backup, backup, {
+      getsShards: !isStandby && wanted.shards.length > shards.length,
+    }),
+  ].filter(({ subject, shard = 0 }) => !isStandby || (subject !== 'shards' && shard < shards.length));
+  if (isStandby && wanted.shards.length !== shards.length)
+    note(
+      `${cluster.name}: shards is skipped, because a standby cluster gets the shards of its primary cluster`,
+    );
   return changes.map((change) => ({
     change: { ...change, of: cluster.name, clusterId: whole.cluster.id },
     place: placeOf(cluster, change),

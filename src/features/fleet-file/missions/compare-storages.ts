@@ -3,11 +3,10 @@ import { storageRequest, vaultAddress } from '../../../base/vault/address.ts';
 import type { StorageRequest } from '../../../base/vault/storage-request.ts';
 import type { BackupStorage } from '../../../control/catalog/backups/backup-storages.ts';
 import { parameterOf } from '../core/section.ts';
+import { secretKeysOf, withoutSecrets } from '../core/storage-secrets.ts';
 import { wholeFile, type Comparison, type Difference } from './comparison.ts';
 import type { FileStorage } from './read-file.ts';
-import { storageSecrets, type StorageSecrets } from './read-secrets.ts';
-
-const secretKeys = Object.keys(storageSecrets.properties);
+import type { StorageSecrets } from './read-secrets.ts';
 
 /**
  * The given secrets, or else the stored ones. These go only to the server and the account that have had them: otherwise a
@@ -21,10 +20,10 @@ export function secretsFor(
 ): StorageSecrets {
   if (present === undefined || Object.keys(given).length > 0) return given;
   const stored = storageRequest(present.address);
+  const secret = secretKeysOf(present.type);
   const account = ['hostaddr', 'port', 'tls', 'user_name', 'host_key'] as const;
-  if (account.some((key) => wanted[key] !== stored[key])) return {};
-  const { passwd, private_key } = stored;
-  return { ...(passwd !== undefined && { passwd }), ...(private_key !== undefined && { private_key }) };
+  if (account.some((key) => !secret.includes(key) && wanted[key] !== stored[key])) return {};
+  return Object.fromEntries(Object.entries(stored).filter(([key]) => secret.includes(key)));
 }
 
 /** With all defaults, and in one spelling. Undefined if something is missing. */
@@ -41,7 +40,7 @@ function spelledOut(
       const key = parameterOf(violation);
       // A wrong value has been reported.
       if (violation.value === undefined && (section.value(key) ?? null) !== null) continue;
-      const advice = secretKeys.includes(key)
+      const advice = secretKeysOf(request.stype).includes(key)
         ? ' at a new address or account: give it with the secrets (--secrets-file)'
         : '';
       section.report(key, violation.value, violation.rule + advice);
@@ -56,10 +55,13 @@ function storageDifferences({ fleet, secrets }: Comparison, wanted: FileStorage)
   // Only the spelling of the other fields matters here.
   const spelled = spelledOut(wanted, request?.user_name === undefined ? {} : { passwd: '-' });
   if (request === undefined || spelled === undefined) return [];
-  const to = spelledOut(wanted, secretsFor(spelled, present, secrets.storages.get(name)?.values));
+  const given = secrets.storages.get(name)?.values;
+  if (given?.user_name !== undefined && !secretKeysOf(request.stype).includes('user_name'))
+    section.report('user_name', 'in the secrets', `it is no secret for ${request.stype}: write it only here`);
+  const to = spelledOut(wanted, secretsFor(spelled, present, given));
   if (to === undefined) return [];
-  const { passwd: _passwd, private_key: _key, ...open } = to;
-  for (const key of Object.keys(request).filter((one) => one !== 'stype' && !(one in open)))
+  const open = withoutSecrets(request.stype, to);
+  for (const key of Object.keys(request).filter((one) => one !== 'stype' && !(one in to)))
     section.report(key, 'without effect', `${request.stype} does not use it`);
   const common = { of: name, subject: 'storage', paras: { ...open, name, stype: request.stype } };
   const at = { place: section.place, isDependent: false };
@@ -76,10 +78,11 @@ function storageDifferences({ fleet, secrets }: Comparison, wanted: FileStorage)
     ];
   const before = new Map(Object.entries({ stype: present.type, ...storageRequest(present.address) }));
   const after = new Map(Object.entries({ stype: request.stype, ...to }));
+  const secretKeys = new Set([request.stype, present.type].flatMap((type) => secretKeysOf(type)));
   const changed = [...new Set([...before.keys(), ...after.keys()])]
     .filter((key) => before.get(key) !== after.get(key))
     .map((key) =>
-      secretKeys.includes(key)
+      secretKeys.has(key)
         ? key
         : `${key} from ${String(before.get(key) ?? 'none')} to ${String(after.get(key) ?? 'none')}`,
     );

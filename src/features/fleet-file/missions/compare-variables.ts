@@ -4,7 +4,11 @@ import { shownValue } from '../../../base/core/parameters/parse.ts';
 import { engineOfMachine, serverSettings } from '../../../base/engines/server-settings.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
 import type { Change } from '../../../control/missions/shapes/change.ts';
-import type { ClusterVariables, NodeVariables } from '../../../control/missions/shapes/read-variables.ts';
+import {
+  commonTo,
+  type ClusterVariables,
+  type NodeVariables,
+} from '../../../control/missions/shapes/read-variables.ts';
 import type { Reach, WantedShape } from '../../../control/missions/shapes/shape.ts';
 import {
   reachText,
@@ -96,8 +100,8 @@ export function compareVariables(
       return stored === undefined || meaning(reach.type, name, stored) !== meaning(reach.type, name, value);
     });
   const isLost = (reach: Reach, name: string): boolean => {
-    // New shards and compute nodes begin without variables.
-    if (reach.type === 'computer') return getsComps;
+    if (reach.type === 'computer') return false;
+    // New shards begin without variables.
     if (groupOf(have, reach) === undefined) return true;
     if (name !== 'collation_server') return followers.has(name) && (getsComps || isResized);
     const characterSet = wanted.shards[reach.shard ?? 0]?.variables.get('character_set_server');
@@ -111,14 +115,13 @@ export function compareVariables(
   return [...resets(wanted, have), ...settings];
 }
 
+/** Like an export, they leave out what differs between the nodes. */
 function resets(wanted: WantedShape, have: ClusterVariables): readonly Change[] {
   const surplus = (
     nodes: readonly NodeVariables[],
     { variables }: Pick<WantedShape, 'variables'>,
   ): readonly string[] =>
-    [...new Set(nodes.flatMap(({ own }) => [...own.keys()]))]
-      .filter((name) => !variables.has(name))
-      .toSorted();
+    [...commonTo(nodes.map(({ own }) => own)).keys()].filter((name) => !variables.has(name)).toSorted();
   const reset = (reach: Reach, name: string): Change => ({
     ...variableChange(reach, name),
     title: `reset ${name} of ${reachText(reach)}`,

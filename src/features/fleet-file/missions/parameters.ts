@@ -7,6 +7,11 @@ const codes = { invalid: fleetCode };
 /** Both files fit into one request. */
 const longestFile = 400_000;
 
+/** By the text alone, which may be no valid YAML. Escapes, `?` and aliases can hide a name with a dot. */
+const mayHaveSecret = (content: string): boolean =>
+  /(?<!host_)key|pass|pwd|secret|token|conninfo|@|\.[^\s:,]*[ \t]*:|\\|\?\s|\*\S+[ \t]+:/i.test(content) ||
+  (/user_name/i.test(content) && /s3|ceph/i.test(content));
+
 export const applyParas = Type.Object({
   fleet: text({
     description: 'The wanted clusters and backup storages as YAML, in the form that export_fleet answers.',
@@ -14,8 +19,7 @@ export const applyParas = Type.Object({
     minLength: 0,
     maxLength: longestFile,
     // A file with a secret is refused, but the audit log has also refused requests.
-    secretUnless: (content) =>
-      !/(?<!host_)key|pass|pwd|secret|token|conninfo|^\s*\w+\.\w+\s*:|@/im.test(content),
+    secretUnless: (content) => !mayHaveSecret(content),
     codes,
   }),
   secrets: Type.Optional(
@@ -31,7 +35,7 @@ export const applyParas = Type.Object({
   prune: Type.Optional(
     flag({
       description:
-        '1: also remove the shards, nodes, poolers, variables and backup storages that the file lacks. Default: 0.',
+        '1: also remove shards, nodes, poolers, variables and backup storages, and keep fewer backups, as the file says. Default: 0.',
       codes,
     }),
   ),

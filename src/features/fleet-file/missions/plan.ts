@@ -8,6 +8,7 @@ import { counted } from '../../../control/missions/shapes/shape-changes.ts';
 import { Problems } from '../core/problems.ts';
 import { changeParas, immediateJobs } from './change-paras.ts';
 import { compareFleet } from './compare.ts';
+import { requireCount } from './node-counts.ts';
 import type { ApplyParas, ApplyPrepared } from './parameters.ts';
 import { readSecrets } from './read-secrets.ts';
 
@@ -29,7 +30,9 @@ export function applyPlan(paras: ApplyParas, { changes }: ApplyPrepared): Group<
       immediateJobs,
       async paras(context) {
         const secrets = await readSecrets(paras.secrets, new Problems({ isSecret: true }));
-        return changeParas(context, change, { secrets, cluster: () => clusterOf(context) });
+        const whole = await changeParas(context, change, { secrets, cluster: () => clusterOf(context) });
+        if (change.count !== undefined) await requireCount(context, clusterOf(context), change);
+        return whole;
       },
     });
   });

@@ -16,8 +16,9 @@ import { updateColdbackPeriod } from '../../backups/missions/backup/update-perio
 import { updateBackupRetention } from '../../backups/missions/backup/update-retention.ts';
 import type { Place, Problems } from '../core/problems.ts';
 import { Section } from '../core/section.ts';
+import { secretKeysOf } from '../core/storage-secrets.ts';
 import { readYaml, type Tree } from '../core/yaml-tree.ts';
-import { clusterSecrets, storageSecrets } from './read-secrets.ts';
+import { clusterSecrets } from './read-secrets.ts';
 
 const create = createClusterParas.properties;
 const { name: _name, passwd: _passwd, private_key: _key, ...storageFields } = backupStorageParas.properties;
@@ -85,9 +86,13 @@ export async function readFleetFile(text: string, problems: Problems): Promise<F
   const [storages, clusters] = [root.section('backup_storages'), root.section('clusters')];
   return {
     storages: namesIn(storages, storageName).map((name) => {
-      const section = storages
-        .section(name)
-        .allow(Object.keys(storageFields), Object.keys(storageSecrets.properties));
+      const section = storages.section(name);
+      const stype = section.value('stype');
+      const secrets = secretKeysOf(typeof stype === 'string' ? stype : '');
+      section.allow(
+        Object.keys(storageFields).filter((key) => !secrets.includes(key)),
+        secrets,
+      );
       return { name, section, request: section.parse(storageSchema) };
     }),
     clusters: namesIn(clusters, create.nick_name).map((name) => {

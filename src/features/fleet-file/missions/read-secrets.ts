@@ -5,10 +5,10 @@ import type { Place, Problems } from '../core/problems.ts';
 import { Section } from '../core/section.ts';
 import { readYaml } from '../core/yaml-tree.ts';
 
-const { passwd, private_key } = backupStorageParas.properties;
+const { user_name, passwd, private_key } = backupStorageParas.properties;
 const { computer_password, backup_encrypt_key } = createClusterParas.properties;
 
-export const storageSecrets = Type.Object({ passwd, private_key });
+export const storageSecrets = Type.Object({ user_name, passwd, private_key });
 export const clusterSecrets = Type.Object({ computer_password, backup_encrypt_key });
 
 export type StorageSecrets = Type.Static<typeof storageSecrets>;

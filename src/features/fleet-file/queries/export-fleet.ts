@@ -1,11 +1,13 @@
 import Type from 'typebox';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
+import { pooler } from '../../../base/engines/pgbouncer/proxy-kind.ts';
 import { storageRequest } from '../../../base/vault/address.ts';
 import type { BackupStorage } from '../../../control/catalog/backups/backup-storages.ts';
 import { defineImmediateJob } from '../../../control/jobs/immediate.ts';
 import type { Services } from '../../../control/jobs/services.ts';
 import { defaultComputerUser } from '../../../control/missions/create-cluster/context.ts';
 import {
+  commonTo,
   readVariables,
   seriesIn,
   type ClusterVariables,
@@ -19,6 +21,7 @@ import {
   type Variables,
 } from '../../../control/missions/shapes/shape.ts';
 import { mapParallel } from '../../../control/queries/doctor/map-parallel.ts';
+import { withoutSecrets } from '../core/storage-secrets.ts';
 import { writeYaml, type Written } from '../core/yaml-tree.ts';
 import { readFleet, type PresentCluster } from './read-fleet.ts';
 
@@ -64,8 +67,10 @@ const unlessEmpty = (mapping: Mapping): Mapping | undefined =>
   [...mapping.values()].some((value) => value !== undefined) ? mapping : undefined;
 
 function storageMapping({ type, address }: BackupStorage): Mapping {
-  const { passwd: _passwd, private_key: _key, ...open } = storageRequest(address);
-  return new Map<string, Written>([['stype', type], ...Object.entries(open)]);
+  return new Map<string, Written>([
+    ['stype', type],
+    ...Object.entries(withoutSecrets(type, storageRequest(address))),
+  ]);
 }
 
 function clusterMapping(
@@ -97,25 +102,25 @@ const perShard = (values: readonly Written[]): Written =>
 
 const inMebibytes = new Set(['innodb_size', 'shared_buffers', 'data_storage_MB', 'log_storage_MB']);
 
-/** Without those that a new cluster has by itself. */
+/** Without the defaults that no job can change. The others are written, so that an older file brings them back. */
 function settingEntries(settings: Shape['settings']): readonly (readonly [string, Written])[] {
   const defaults = new Map<string, unknown>([
     ['fullsync_level', settings.ha_mode === 'no_rep' ? 0 : 1],
-    ['cpu_cores', 0],
-    ['cpu_limit_mode', 'quota'],
     ['computer_user', defaultComputerUser],
   ]);
   return Object.keys(shapeSettings.properties).flatMap((name): readonly (readonly [string, Written])[] => {
-    const value = settingOf(settings, name);
+    const value = settingOf({ cpu_cores: 0, ...settings }, name);
     if (value === defaults.get(name)) return [];
     if (typeof value === 'number') return [[name, inMebibytes.has(name) ? mebibytesText(value) : value]];
-    return typeof value === 'string' || value === true ? [[name, value]] : [];
+    return typeof value === 'string' || value === true || (value === false && name === pooler.parameter)
+      ? [[name, value]]
+      : [];
   });
 }
 
-function degradeEntries({ shards }: Shape): readonly (readonly [string, Written])[] {
+function degradeEntries({ shards, settings }: Shape): readonly (readonly [string, Written])[] {
   const first = shards.find(({ conf_degrade_state: state }) => state === 'ON');
-  if (first === undefined) return [];
+  if (first === undefined) return settings.ha_mode === 'rbr' ? [['conf_degrade_state', 'OFF']] : [];
   return [
     ['conf_degrade_state', perShard(shards.map((shard) => shard.conf_degrade_state))],
     [
@@ -125,13 +130,12 @@ function degradeEntries({ shards }: Shape): readonly (readonly [string, Written]
   ];
 }
 
-const commonTo = ([first, ...others]: readonly Variables[]): Variables =>
-  sorted([...(first ?? [])].filter(([name, value]) => others.every((other) => other.get(name) === value)));
-
 function variablesMapping({ shards, comps }: ClusterVariables, note: Note): Mapping | undefined {
   const ofGroup = (what: string, nodes: readonly NodeVariables[]): Variables => {
-    const common = commonTo(nodes.map(({ own }) => own));
-    for (const { own, secret } of nodes) {
+    const common = sorted(commonTo(nodes.map(({ own }) => own)));
+    for (const { own, secret, sizes } of nodes) {
+      for (const name of sizes)
+        note(`${name} of ${what} is left out, because a file has only the sizes of the whole cluster`);
       for (const name of secret) note(`${name} is left out, because it may be a secret`);
       for (const name of own.keys())
         if (!common.has(name)) note(`${name} is left out, because it differs between ${what}`);

@@ -6,6 +6,7 @@ import type { Sql } from '../../../control/catalog/database/sql.ts';
 import { findWholeCluster, type WholeCluster } from '../../../control/missions/clusters/whole-cluster.ts';
 import type { Scope } from '../../../control/missions/shapes/read-variables.ts';
 import { readShape, type Shape } from '../../../control/missions/shapes/shape.ts';
+import { comingNames, type ComingName } from '../../backups/missions/clone/coming-names.ts';
 import { fleetCode } from '../core/problems.ts';
 
 export interface BackupSettings {
@@ -37,6 +38,7 @@ export interface Fleet {
   /** In the order of their registration, because the first one is the default. */
   readonly storages: readonly (BackupStorage & { readonly hasBackups: boolean })[];
   readonly clusters: readonly ListedCluster[];
+  readonly coming: readonly ComingName[];
 }
 
 /** The clusters that a name in a file can mean. Unlike the catalog, a file tells upper from lower case. */
@@ -62,7 +64,7 @@ export function readFleet({ services: { catalog }, signal }: Scope): Promise<Fle
       const key = isClear ? cluster.nickName : cluster.name;
       clusters.push({ ...cluster, key, present: await readCluster(catalog, sql, cluster) });
     }
-    return { storages, clusters };
+    return { storages, clusters, coming: await comingNames(sql) };
   }, signal);
 }
 

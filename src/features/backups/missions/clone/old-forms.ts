@@ -11,6 +11,7 @@ import { outputOf } from '../../../../control/missions/attachment-parts.ts';
 import { manualBackupCluster } from '../backup/manual-backup-cluster.ts';
 import { requirePlace } from '../backup/place.ts';
 import { restoreViolation } from '../restore/choose-backup.ts';
+import { isSameName } from './coming-names.ts';
 import { cloneCodes as codes, cloneParas, clonePrepared, type CloneOrder } from './parameters.ts';
 import { cloneAttachment, clonePlan } from './plan.ts';
 import { admitClone, prepareClone } from './prepare.ts';
@@ -34,11 +35,18 @@ async function clusterCalled(
 ) {
   const [found, another] = await catalog.database.read(async (sql) => {
     const existing = await catalog.clusters.findCalled(sql, name);
-    if (existing.length > 0 || !alsoDeleted) return existing;
-    const backups = await catalog.backups.named(sql, name);
-    return backups.slice(0, 1).map(({ clusterId }) => ({ id: clusterId, name }));
+    if (existing.length > 0 || !alsoDeleted)
+      return existing.map((one) => ({ id: one.id, name: one.name, isDeleted: false }));
+    const backups = await catalog.backups.list(sql);
+    const named = backups.find(({ clusterName: own }) => own === name);
+    const called =
+      named === undefined ? backups.filter(({ nickName }) => isSameName(nickName, name)) : [named];
+    const ids = [...new Set(called.map(({ clusterId }) => clusterId))];
+    // A cluster that was renamed has backups under its former nick name.
+    const living = new Set((await catalog.clusters.list(sql)).map(({ id }) => id));
+    return ids.filter((id) => !living.has(id)).map((id) => ({ id, name, isDeleted: true }));
   });
-  if (found !== undefined && another === undefined) return { id: found.id, name: found.name };
+  if (found !== undefined && another === undefined) return found;
   const rule =
     found === undefined
       ? 'must be the name of a cluster'
@@ -53,7 +61,11 @@ async function backupOf(services: Services, name: string): Promise<Type.Static<t
   const { database, backups } = services.catalog;
   const cluster = await clusterCalled(services, name, { alsoDeleted: false });
   const [newest] = await database.read((sql) => backups.list(sql, cluster.id));
-  return { ...cluster, storage: (await requirePlace(services, newest?.storage)).name };
+  return {
+    id: cluster.id,
+    name: cluster.name,
+    storage: (await requirePlace(services, newest?.storage)).name,
+  };
 }
 
 export const backupCluster = defineMission<Services>()({
@@ -101,7 +113,10 @@ const restoreParas = Type.Object({
       maxItems: 4096,
     }),
   ),
-  ha_mode: cloneParas.properties.ha_mode,
+  ha_mode: Type.Optional({
+    ...cloneParas.properties.ha_mode,
+    description: 'How the new shards replicate. Default: as in the restored cluster; rbr if it is deleted.',
+  }),
 });
 type RestoreParas = Type.Static<typeof restoreParas>;
 
@@ -142,10 +157,13 @@ async function asClone<T>(
   paras: RestoreParas,
   work: (order: CloneOrder) => Promise<T>,
 ): Promise<T> {
-  const { backup_cluster_name: name, nick_name, ha_mode, timestamp } = paras;
+  const { backup_cluster_name: name, nick_name, timestamp } = paras;
+  const { id, isDeleted } = await clusterCalled(services, name, { alsoDeleted: true });
+  // The old consoles cannot give a mode, and a backup does not tell it.
+  const { ha_mode = isDeleted ? ('rbr' as const) : undefined } = paras;
   const order = {
     ...(await machinesOf(services, paras)),
-    cluster_id: (await clusterCalled(services, name, { alsoDeleted: true })).id,
+    cluster_id: id,
     ...(nick_name !== undefined && { nick_name }),
     ...(ha_mode !== undefined && { ha_mode }),
     ...(timestamp !== undefined && { restore_time: timestamp }),

@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import { Check } from 'typebox/value';
-import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import type { JsonObject } from '../../../../base/core/json.ts';
 import { stalledMs } from '../../../../base/core/progress.ts';
 import type { JobView } from '../../../../control/jobs/mission.ts';
@@ -122,11 +122,24 @@ function settingStep({ shards }: ClonePrepared, change: Change, index: number): 
       ...change,
       ...(shard !== undefined && { shard: placeIn(context, shard) }),
     });
+  const step = changeStep({ key: `change_${String(index + 1)}`, title, jobType, paras, immediateJobs });
   return onlyIf(
     (context) => shard === undefined || placeIn(context, shard) >= 0,
-    changeStep({ key: `change_${String(index + 1)}`, title, jobType, paras, immediateJobs }),
+    jobType === 'set_cluster_variable' ? unlessRefused(step) : step,
   );
 }
+
+/** Another version of MySQL may refuse a variable. That is no reason to delete the restored data. */
+const unlessRefused = (step: Step<Services>): Step<Services> => ({
+  ...step,
+  run: (context) =>
+    step.run(context).catch(async (error: unknown) => {
+      if (!(error instanceof KlusterError) || !['variable_write', 'invalid_parameters'].includes(error.kind))
+        throw error;
+      await context.note(`could not ${step.title}: ${errorText(error)}`);
+      return null;
+    }),
+});
 
 function nameStep({ nick_name: wanted }: Pick<CloneOrder, 'nick_name'>): Step<Services> {
   return {
@@ -141,8 +154,15 @@ function nameStep({ nick_name: wanted }: Pick<CloneOrder, 'nick_name'>): Step<Se
         (sql) => requireCluster(catalog, sql, cloneOf(context)),
         signal,
       );
-      await renameCluster.answer(services, { cluster_id: id, nick_name: wanted ?? name }, signal);
-      return { cluster_name: name, nick_name: wanted ?? name };
+      const rename = async (nickName: string) => {
+        await renameCluster.answer(services, { cluster_id: id, nick_name: nickName }, signal);
+        return { cluster_name: name, nick_name: nickName };
+      };
+      return rename(wanted ?? name).catch(async (error: unknown) => {
+        if (!(error instanceof KlusterError) || error.kind !== 'nick_name_exists') throw error;
+        await context.note(`${error.message}, so the clone is called ${name}: rename_cluster changes this`);
+        return rename(name);
+      });
     },
   };
 }

@@ -2,22 +2,25 @@ import { shardImages } from '../../../../base/core/backups/description.ts';
 import { restoreTimeText } from '../../../../base/core/backups/restore-time.ts';
 import { isTemporaryCluster } from '../../../../base/core/backups/temporary-cluster.ts';
 import { KlusterError, throwIfAny, violationsError } from '../../../../base/core/errors/kluster-error.ts';
-import { clusterId, type JobId } from '../../../../base/core/ids.ts';
+import { clusterId, shardId, type JobId } from '../../../../base/core/ids.ts';
 import { parseParameters } from '../../../../base/core/parameters/parse.ts';
+import { dataBytes } from '../../../../base/engines/mysql/copies/data-copies.ts';
 import { whyNotRestorable, type Backup } from '../../../../control/catalog/backups/backups.ts';
-import { unfinishedRequests } from '../../../../control/catalog/jobs.ts';
 import type { Admission } from '../../../../control/jobs/mission.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { createCluster } from '../../../../control/missions/create-cluster/mission.ts';
 import type { CreateClusterParas } from '../../../../control/missions/create-cluster/parameters.ts';
 import { nodesToPlace } from '../../../../control/missions/create-cluster/prepare.ts';
+import { answerOf } from '../../../../control/missions/nodes/held-by-others.ts';
+import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
 import { placeNodes } from '../../../../control/missions/placing/place-nodes.ts';
 import { creationOf } from '../../../../control/missions/shapes/creation.ts';
 import { admissionScope, type Scope } from '../../../../control/missions/shapes/read-variables.ts';
 import { manualBackupCluster } from '../backup/manual-backup-cluster.ts';
 import { requirePlace } from '../backup/place.ts';
 import { backupFor, restoreViolation } from '../restore/choose-backup.ts';
+import { comingNames, isSameName } from './coming-names.ts';
 import type { CloneOrder, ClonePrepared } from './parameters.ts';
 import { cloneShape, readSource, type Source } from './source.ts';
 
@@ -37,14 +40,31 @@ export async function prepareClone(context: Context, order: CloneOrder): Promise
   for (const note of notes) await context.note(note);
   const nodes = nodesToPlace(creationParas(prepared));
   const { storage } = nodes;
-  // Empty nodes may fit where the data do not.
-  await placeNodes(context, {
+  const diskMb = Math.max(dataMb, prepared.time === null ? await presentMb(context, prepared.shards) : 0);
+  if (storage === undefined || diskMb <= storage.demand.diskMb) {
+    await placeNodes(context, nodes);
+    return prepared;
+  }
+  // Empty nodes may fit where the data do not, so create_cluster gets only the machines that have the room.
+  const { shards } = await placeNodes(context, {
     ...nodes,
-    ...(storage && {
-      storage: { ...storage, demand: { ...storage.demand, diskMb: Math.max(storage.demand.diskMb, dataMb) } },
-    }),
+    storage: { ...storage, demand: { ...storage.demand, diskMb } },
   });
-  return prepared;
+  const roomy = [...new Set(shards.flat().map(({ hostaddr }) => hostaddr))];
+  return { ...prepared, creation: { ...prepared.creation, storage_iplists: roomy } };
+}
+
+/** Of the largest shard, which may have grown since its backup, or have none. */
+async function presentMb({ services, signal }: Scope, shards: readonly number[]): Promise<number> {
+  const sizes = await Promise.all(
+    shards.map((id) =>
+      answerOf(signal, async () => {
+        const { access, primary } = await readShard(services, shardId(id), signal);
+        return access.mysql(primary, signal, dataBytes);
+      }),
+    ),
+  );
+  return Math.ceil(Math.max(0, ...sizes.map((bytes) => bytes ?? 0)) / 2 ** 20);
 }
 
 function creationParas({ creation }: ClonePrepared): CreateClusterParas {
@@ -65,17 +85,14 @@ async function requireFreeName(
   await catalog.database.read(async (sql) => {
     if ((await catalog.clusters.findCalled(sql, name)).length > 0)
       throw new KlusterError('nick_name_exists', `another cluster has the nick name ${name} already`);
-    for (const jobType of ['clone_cluster', 'restore_new_cluster', 'create_cluster']) {
-      const requests = await unfinishedRequests(sql, jobType);
-      const other = requests.find(
-        ({ id, paras }) => paras['nick_name'] === name && (job === null || id < job),
+    const other = (await comingNames(sql)).find(
+      (one) => isSameName(one.name, name) && (job === null || one.job < job),
+    );
+    if (other !== undefined)
+      throw new KlusterError(
+        'nick_name_exists',
+        `job ${String(other.job)} is making a cluster with the nick name ${name}`,
       );
-      if (other !== undefined)
-        throw new KlusterError(
-          'nick_name_exists',
-          `job ${String(other.id)} is making a cluster with the nick name ${name}`,
-        );
-    }
   });
 }
 
@@ -125,7 +142,7 @@ async function ofPresent({ services, signal }: Scope, source: Source, order: Clo
   const [backup] = source.backups;
   const shards = source.present?.shards.map(({ id }) => id) ?? [];
   const start = { time: null, shards, doubtful: 0, backup };
-  const lacksShard = shards.some((id) => backup?.images.some(({ shardId }) => shardId === id) !== true);
+  const lacksShard = shards.some((id) => backup?.images.some((image) => image.shardId === id) !== true);
   if (backup !== undefined && whyNotRestorable({ trial: backup.trial, lacksShard }) === '')
     return { ...start, backupTo: null };
   const storage = await requirePlace(services, order.storage ?? backup?.storage, signal).catch(
@@ -155,7 +172,7 @@ async function ofPast({ services, signal }: Scope, source: Source, time: string)
     (sql) => records.listReceiving(sql, clusterId(source.id), new Date(until / 1000)),
     signal,
   );
-  const shards = shardImages(backup).map(({ shardId }) => shardId);
+  const shards = shardImages(backup).map((image) => image.shardId);
   // A backup keeps the image of a deleted shard, and gets that of a new one before it is used.
   const certain = (source.present?.shards ?? []).filter(
     ({ id }) => shards.includes(id) && receiving.every((one) => one.id !== id),

@@ -90,6 +90,8 @@ export function cloneShape(
     if (nodes?.length === 0) notes.add(`the variables of ${what} are not copied: no node answers`);
     for (const secret of first?.secret ?? [])
       notes.add(`${secret} is not copied, because it may be a secret: set it again`);
+    for (const size of (nodes ?? []).flatMap(({ sizes }) => sizes))
+      notes.add(`${size} of ${what} is not copied: the clone has the size of the whole cluster`);
     return first?.own ?? new Map();
   };
   const { fullsync_level: level, ...settings } = present?.shape.settings ?? {
