@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -30,6 +30,12 @@ function chosenParts(filters: readonly string[]): readonly Part[] {
     return found;
   });
   return filters.length === 0 ? parts : [...new Set(chosen)];
+}
+
+function canRun({ name, needs }: Part): boolean {
+  if (needs === undefined || spawnSync(needs, ['--version']).status === 0) return true;
+  console.log(`${name}: skipped, because ${needs} is not installed`);
+  return false;
 }
 
 /** @returns false if it was stopped */
@@ -65,7 +71,7 @@ async function main(): Promise<number> {
     options: { status: { type: 'boolean' }, again: { type: 'boolean' }, since: { type: 'string' } },
     allowPositionals: true,
   });
-  const parts = chosenParts(positionals);
+  const parts = chosenParts(positionals).filter(canRun);
   // Results are no change of the sources, wherever they are.
   if ((await mkdir(directory, { recursive: true })) !== undefined)
     await writeFile(join(directory, '.gitignore'), '*\n');

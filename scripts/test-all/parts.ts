@@ -9,6 +9,8 @@ export interface Part {
   readonly command: readonly string[];
   /** Whether it needs the whole machine. */
   readonly isExclusive: boolean;
+  /** A program without which it is skipped. */
+  readonly needs?: string;
 }
 
 const suffix = '.test.ts';
@@ -56,7 +58,8 @@ export const allParts = (details: string): readonly Part[] => [
   exclusive('chaos', 'dist/test/chaos/main.js'),
   ...['17', '18'].map((major) => exclusive(`postgres/${major}`, 'dist/scripts/test-postgres/main.js', major)),
   exclusive('sanitize', 'dist/scripts/sanitize/main.js'),
-  ...['bookworm', 'trixie', 'conda'].map((suite) =>
+  ...['bookworm', 'trixie'].map((suite) =>
     exclusive(`systems/${suite}`, 'dist/scripts/systems/main.js', suite),
   ),
+  { ...exclusive('systems/conda', 'dist/scripts/systems/main.js', 'conda'), needs: 'micromamba' },
 ];

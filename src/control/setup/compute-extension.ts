@@ -25,7 +25,7 @@ import {
   privatePostgres,
 } from '../../base/engines/installation/postgres-installation.ts';
 import { condaAdvice } from './conda.ts';
-import { aptInstall, hasApt, hostPackagesLock, requireApt } from './host-packages.ts';
+import { aptInstall, hasApt, hostPackagesLock, mayInstallPackages, requireApt } from './host-packages.ts';
 import { SetupError, progress } from './report.ts';
 import { runOrFail, runProgram } from './run-program.ts';
 import { whileLocked } from './setup-lock.ts';
@@ -174,6 +174,14 @@ const buildPackages = (postgres: PostgresInstallation): readonly string[] => [
 async function requireBuildTools(postgres: PostgresInstallation): Promise<void> {
   if (await hasBuildTools(postgres)) return;
   const names = buildPackages(postgres);
+  const used = (await findEachPostgres('used')).find((one) => majorOf(one) === majorOf(postgres));
+  // A PostgreSQL from conda-forge would not help the compute nodes that run this one.
+  if (!(await mayInstallPackages()) && (await installedExtension(used ?? postgres)) !== undefined) {
+    throw new SetupError(
+      `the extension ${extensionName} for ${postgres.directory} is outdated, and cannot be built without its tools`,
+      `Let an administrator install ${names.join(', ')} (these are Debian's names), then run the command again.`,
+    );
+  }
   if (process.getuid?.() !== 0 && (await hasApt())) {
     throw new SetupError(
       `the extension ${extensionName} cannot be built without ${names.join(', ')}`,

@@ -1,6 +1,9 @@
 import { machine } from 'node:os';
 import { isAtLeast } from '../../base/core/versions/version-order.ts';
+import { findEachPostgres } from '../../base/engines/installation/installation.ts';
+import { installedExtension } from '../../base/engines/installation/postgres-extension.ts';
 import {
+  majorOf,
   newestPostgres,
   oldestPostgres,
   postgresIn,
@@ -10,7 +13,7 @@ import { addBuild, isOutdated, ownBuilds } from './builds.ts';
 import { installExtensionInto } from './compute-extension.ts';
 import { Conda } from './conda.ts';
 import { whileFilling } from './private-prefix.ts';
-import { SetupError } from './report.ts';
+import { SetupError, progress } from './report.ts';
 
 /** The extension is built with warnings as errors, so a new compiler must be tried before users get it. */
 const compiler = 'gcc=14';
@@ -41,7 +44,7 @@ export async function installCondaPostgres(engines: string, wanted?: number): Pr
     if (own?.source === 'conda-forge') {
       const present = await postgresIn(own.path);
       if (!isAtLeast(offer.version, present.version) || !isOutdated(own, offer)) return present;
-    }
+    } else await warnOfTakeover(Number(place.version), engines);
     const path = await addBuild(engines, place, offer, async (prefix) => {
       await conda.create(prefix, offer, filling);
       // Compute nodes start with this build as soon as it is complete.
@@ -49,4 +52,14 @@ export async function installCondaPostgres(engines: string, wanted?: number): Pr
     });
     return postgresIn(path);
   });
+}
+
+/** Compute nodes keep only their major version, and the builds of setup come first. */
+async function warnOfTakeover(major: number, engines: string): Promise<void> {
+  const other = (await findEachPostgres('used')).find((one) => majorOf(one) === major);
+  if (other === undefined || (await installedExtension(other)) === undefined) return;
+  progress(
+    `warning: compute nodes that use ${other.directory} change to the PostgreSQL from conda-forge at their next start. ` +
+      `It has other libraries for collations, and lacks extensions that you have added. To avoid this, delete the new postgres-${String(major)}-buildN in ${engines} before they restart`,
+  );
 }

@@ -9,6 +9,7 @@ import { failureOf, runOrFail, runProgram } from './run-program.ts';
 
 /** The fastest first. */
 const programs = ['micromamba', 'mamba', 'conda'];
+const alwaysOffered = 'openssl';
 const deadlineMs = 30 * 60_000;
 const networkAdvice = 'Check the network of this machine and your settings of conda, then run setup again.';
 
@@ -68,12 +69,18 @@ export class Conda {
    * What an environment would have now; undefined if conda-forge has no such packages for this machine.
    * @param main the package whose version is that of the offer
    */
-  async offer(main: string, specs: readonly string[], { temporary }: Filling): Promise<Offer | undefined> {
-    const place = ['--prefix', join(temporary, 'planned')];
+  async offer(main: string, specs: readonly string[], filling: Filling): Promise<Offer | undefined> {
+    const place = ['--prefix', join(filling.temporary, 'planned')];
     const command = [...this.#create, '--dry-run', '--json', ...place, ...specs] as const;
     const result = await runProgram(command, { deadlineMs });
     const answer = parsed(result.stdout);
-    if (Value.Check(Unsolvable, answer)) return undefined;
+    if (Value.Check(Unsolvable, answer)) {
+      // Without a network, micromamba takes the channel for empty.
+      if (main === alwaysOffered)
+        throw new SetupError('conda gets no list of packages from conda-forge', networkAdvice);
+      await this.offer(alwaysOffered, [alwaysOffered], filling);
+      return undefined;
+    }
     if (result.status !== 0 || !Value.Check(Solved, answer))
       throw await failureOf(command, result, networkAdvice);
     const linked = answer.actions.LINK;

@@ -15,21 +15,29 @@ const suite = 'sid';
 const packages = ['mysql-server-core', 'mysql-client-core', 'mysql-router'] as const;
 const neededPrograms = [...serverPrograms, 'mysqladmin', 'mysqldump', 'mysqlrouter'];
 
-/** The only MySQL that Debian has now. `install` returns the path of its build. */
-export async function debianMysql({
-  engines,
-  temporary,
-}: Filling): Promise<{ readonly offer: Offer; install(): Promise<string> }> {
+/** An offer of MySQL, and the way to get it. */
+export interface MysqlDelivery {
+  readonly offer: Offer;
+  /**
+   * @param check gets the directory of the files, before agents see them
+   * @returns the path of the build
+   */
+  install(check: (directory: string) => Promise<void>): Promise<string>;
+}
+
+/** The only MySQL that Debian has now. */
+export async function debianMysql({ engines, temporary }: Filling): Promise<MysqlDelivery> {
   const apt = await PrivateApt.open(join(temporary, 'apt'), [suite]);
   const offer = await apt.offer(packages);
   return {
     offer,
-    async install() {
+    async install(check) {
       progress(`downloading MySQL from Debian ${suite} (about 90 MB)`);
       await apt.download(packages);
       const prefix = await unpack(await apt.files(), temporary);
       const mark = await describe(prefix);
       await writeFile(join(prefix, engineMarkFile), `${JSON.stringify(mark, undefined, 2)}\n`);
+      await check(prefix);
       const { version } = mark;
       // Such as the link to a registered installation that is gone.
       const usual = join(engines, `mysql-${version}`);
@@ -47,7 +55,7 @@ export async function debianMysql({
 async function describe(prefix: string): Promise<PrivatePrefix> {
   const layout = await layoutOf(prefix);
   await requireFiles(prefix, layout.programs, neededPrograms);
-  await requireFiles(prefix, [layout.plugins], neededPlugins);
+  await requireFiles(prefix, [layout.plugins], Object.values(neededPlugins));
   const libraries = layout.libraries.map((path) => join(prefix, path)).join(':');
   const mysqld = join(prefix, 'usr/sbin/mysqld');
   const loader = join(prefix, layout.loader);

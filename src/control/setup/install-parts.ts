@@ -10,7 +10,7 @@ const signals = ['SIGINT', 'SIGTERM'] as const;
 /**
  * Installs all parts. Continues after a failure, so that one run reports everything that is missing.
  * `onlyMissing`: prints only missing parts.
- * @returns whether all required parts are installed
+ * @returns whether all required parts are installed, and no update has failed
  */
 export async function installParts(
   parts: readonly Installable[],
@@ -20,8 +20,7 @@ export async function installParts(
   try {
     let isComplete = true;
     for (const part of parts) {
-      const isThere = await installPart(part, onlyMissing);
-      isComplete &&= isThere || part.withoutIt !== undefined;
+      if (!(await installPart(part, onlyMissing))) isComplete = false;
     }
     return isComplete;
   } finally {
@@ -30,17 +29,22 @@ export async function installParts(
   }
 }
 
+/** @returns false after a failure that counts */
 async function installPart(part: Installable, onlyMissing: boolean): Promise<boolean> {
   try {
     if (onlyMissing && (await part.present?.())?.isComplete === true) return true;
     progress(`${part.name}: ${await part.install()}`);
     return true;
   } catch (error) {
-    const isLeftOut = error instanceof Unavailable && part.withoutIt !== undefined;
+    // A machine can do without an optional part. But one that is installed must get its fixes.
+    const isInstalled =
+      part.withoutIt !== undefined && (await part.present?.().catch(() => undefined))?.isComplete === true;
+    const withoutIt = isInstalled ? undefined : part.withoutIt;
+    const isLeftOut = error instanceof Unavailable && withoutIt !== undefined;
     progress(`${part.name}: ${isLeftOut ? 'not installed' : 'FAILED'}: ${errorText(error)}`);
     if (error instanceof SetupError) progress(`  ${error.advice}`);
     else if (error instanceof KlusterError) progress(`  ${error.hint}`);
-    if (part.withoutIt !== undefined) progress(`  ${part.withoutIt}`);
-    return false;
+    if (withoutIt !== undefined) progress(`  ${withoutIt}`);
+    return withoutIt !== undefined;
   }
 }

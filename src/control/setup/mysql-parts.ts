@@ -6,12 +6,13 @@ import { SetupError } from './report.ts';
 /** What Kluster needs of a MySQL. */
 
 export const serverPrograms = ['mysqld', 'mysql', 'mysqlbinlog', 'innochecksum'];
-export const neededPlugins = [
-  'group_replication.so',
-  'mysql_clone.so',
-  'semisync_source.so',
-  'semisync_replica.so',
-];
+/** The file of each plugin. */
+export const neededPlugins = {
+  group_replication: 'group_replication.so',
+  clone: 'mysql_clone.so',
+  rpl_semi_sync_source: 'semisync_source.so',
+  rpl_semi_sync_replica: 'semisync_replica.so',
+};
 
 /**
  * Checks an installation that is not from Debian. MySQL Router is optional there.
@@ -31,7 +32,7 @@ export async function requireComplete(mysql: MysqlInstallation): Promise<void> {
   };
   const missing = [
     ...serverPrograms.filter(lacks),
-    ...neededPlugins.filter((name) => !plugins.includes(name)),
+    ...Object.values(neededPlugins).filter((name) => !plugins.includes(name)),
   ];
   if (missing.length === 0) return;
   throw new SetupError(

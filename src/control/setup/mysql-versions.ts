@@ -5,6 +5,7 @@ import { versionToRun } from '../../base/core/versions/mysql-versions.ts';
 import { matchesVersion } from '../../base/core/versions/version-order.ts';
 import {
   findEachMysql,
+  findEachUnconfinedMysql,
   findMysql,
   ifInstalled,
   type MysqlInstallation,
@@ -58,7 +59,7 @@ export async function registerMysql(engines: string, given: string): Promise<Mys
   const obstacle = mysql.directory === '/usr' ? await systemMysqlObstacle() : undefined;
   if (obstacle !== undefined) progress(`its servers will probably not start: ${obstacle}`);
   return whileFilling({ title: 'MySQL', engines, neededBytes: 0 }, async ({ temporary }) => {
-    const same = (await findEachMysql()).find(({ version }) => version === mysql.version);
+    const same = (await findEachUnconfinedMysql()).find(({ version }) => version === mysql.version);
     if (same?.directory === mysql.directory) return mysql;
     if (same !== undefined) {
       throw new SetupError(

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { matchesVersion } from '../../base/core/versions/version-order.ts';
 import {
   findEachMysql,
-  findMysql,
+  findEachUnconfinedMysql,
   ifInstalled,
   type MysqlInstallation,
 } from '../../base/engines/installation/installation.ts';
@@ -14,8 +14,9 @@ import {
 import { addBuild, isOutdated, latestOfEach, ownBuilds, type Offer, type Source } from './builds.ts';
 import { chooseSource } from './choose-source.ts';
 import { Conda } from './conda.ts';
-import { debianMysql } from './debian-mysql.ts';
+import { debianMysql, type MysqlDelivery } from './debian-mysql.ts';
 import { requireComplete } from './mysql-parts.ts';
+import { tryMysql } from './mysql-trial.ts';
 import { isDebian } from './private-apt.ts';
 import { pointTo, whileFilling, type Filling } from './private-prefix.ts';
 import { SetupError, progress } from './report.ts';
@@ -26,20 +27,14 @@ const byHand = (version: string): string =>
   `unpack Oracle's tarball of MySQL ${version} below /opt, and run \`kluster setup --mysql-from DIRECTORY\`.`;
 
 /** The MySQL that new servers get, or undefined if there is none. */
-export const presentMysql = (): Promise<MysqlInstallation | undefined> => ifInstalled(findMysql());
+export const presentMysql = (): Promise<MysqlInstallation | undefined> => present('any');
 
 /** `any`: every usable version is enough. `offered`: the newest one of the source, with its present libraries. */
 type MysqlWish = 'any' | 'offered' | { readonly version: string };
 
-interface Delivery {
-  readonly offer: Offer;
-  /** @returns the path of the build */
-  install(): Promise<string>;
-}
-
 async function present(wish: MysqlWish): Promise<MysqlInstallation | undefined> {
   if (wish === 'offered') return undefined;
-  return (await findEachMysql()).find(
+  return (await findEachUnconfinedMysql()).find(
     ({ version }) => wish === 'any' || matchesVersion(version, wish.version),
   );
 }
@@ -60,7 +55,7 @@ export async function installMysql(
     const meanwhile = await present(wish);
     if (meanwhile !== undefined) return meanwhile;
     const wanted = typeof wish === 'string' ? undefined : wish.version;
-    const delivery = source === 'debian' ? await debianMysql(filling) : await condaMysql(filling, wanted);
+    const delivery = await deliveryOf(source, filling, wanted);
     if (delivery === undefined) {
       const version = wanted ?? `${oldestMysql} or newer`;
       const advice = `Check the network and your settings of conda. Or ${byHand(version)}`;
@@ -77,24 +72,35 @@ export async function installMysql(
 }
 
 /**
- * Gives each version from conda-forge its present libraries, and installs the newest version. Debian has only that one.
+ * Installs the newest version, and gives each other one the present libraries of its own source.
  * @returns the newest version of the source
  */
 export async function updateMysql(engines: string, named?: Source): Promise<MysqlInstallation> {
-  const newest = await installMysql(engines, 'offered', named);
+  const asked = named ?? (await usualSource(engines));
+  const newest = await installMysql(engines, 'offered', asked);
   for (const { source, version } of latestOfEach(await ownBuilds(engines, 'mysql'))) {
-    if (version === newest.version) continue;
+    if (source === asked && version === newest.version) continue;
+    // Debian has only one version.
+    const mayHaveIt = source === 'conda-forge' || (asked !== 'debian' && (await isDebian()));
     const isOffered =
-      source === 'conda-forge' &&
+      mayHaveIt &&
       (await whileFilling({ title: 'MySQL', engines, neededBytes }, async (filling) => {
-        const delivery = await condaMysql(filling, version);
-        if (delivery !== undefined) await accept(delivery, filling);
-        return delivery !== undefined;
+        const delivery = await deliveryOf(source, filling, version);
+        if (delivery?.offer.version !== version) return false;
+        await accept(delivery, filling);
+        return true;
       }));
     if (!isOffered) progress(`MySQL ${version} gets no fixes any more, because its source no longer has it`);
   }
   return newest;
 }
+
+const deliveryOf = (
+  source: Source,
+  filling: Filling,
+  wanted: string | undefined,
+): Promise<MysqlDelivery | undefined> =>
+  source === 'debian' ? debianMysql(filling) : condaMysql(filling, wanted);
 
 async function usualSource(engines: string): Promise<Source> {
   const [own] = await ownBuilds(engines, 'mysql');
@@ -107,7 +113,7 @@ async function usualSource(engines: string): Promise<Source> {
   );
 }
 
-async function condaMysql(filling: Filling, wanted: string | undefined): Promise<Delivery | undefined> {
+async function condaMysql(filling: Filling, wanted: string | undefined): Promise<MysqlDelivery | undefined> {
   const conda = await Conda.require('MySQL from conda-forge');
   const ask = (range: string, ...more: string[]): Promise<Offer | undefined> =>
     conda.offer('mysql-server', [`mysql-server${range}`, 'mysql-client', ...more], filling);
@@ -119,10 +125,11 @@ async function condaMysql(filling: Filling, wanted: string | undefined): Promise
   const offer = withRouter ?? alone;
   return {
     offer,
-    install: () =>
+    install: (check) =>
       addBuild(filling.engines, { engine: 'mysql', version }, offer, async (path) => {
         await conda.create(path, offer, filling);
         await requireComplete(await mysqlIn(path));
+        await check(path);
         if (withRouter === undefined)
           progress(
             `conda-forge has no MySQL Router ${version}. Only clusters with proxies for MySQL clients need it`,
@@ -135,7 +142,7 @@ async function condaMysql(filling: Filling, wanted: string | undefined): Promise
  * Installs the offer, unless the machine has its version from elsewhere, or with the same packages. The link `mysql` stays
  * with the first version: agents of earlier versions of Kluster start every server through it.
  */
-async function accept(delivery: Delivery, { engines, temporary }: Filling): Promise<MysqlInstallation> {
+async function accept(delivery: MysqlDelivery, { engines, temporary }: Filling): Promise<MysqlInstallation> {
   const { offer } = delivery;
   const same = await present({ version: offer.version });
   if (same !== undefined) {
@@ -143,9 +150,11 @@ async function accept(delivery: Delivery, { engines, temporary }: Filling): Prom
     if (own?.source !== offer.source || !isOutdated(own, offer)) return same;
   }
   const link = join(engines, 'mysql');
-  const isFirst = (await presentMysql()) === undefined;
+  const isFirst = (await findEachMysql()).length === 0;
   const isLinked = same !== undefined && (await ifInstalled(mysqlIn(link)))?.version === same.version;
-  const path = await delivery.install();
+  const path = await delivery.install(async (directory) => {
+    if (same !== undefined) await tryMysql(directory, temporary);
+  });
   if (isFirst || isLinked) await pointTo(path, link, temporary);
   const installed = await mysqlIn(path);
   progress(`installed MySQL ${installed.version} in ${path}`);

@@ -2,6 +2,7 @@ import { lookUpUser } from '../../base/system/engine-user.ts';
 import {
   enginesDirectory,
   findEachPostgres,
+  findMysql,
   ifInstalled,
 } from '../../base/engines/installation/installation.ts';
 import { engineKinds } from '../../base/engines/registry.ts';
@@ -97,7 +98,7 @@ const extension: Part = {
 
 /** The options of `kluster setup`. */
 export interface SetupWish {
-  /** Unpacks PostgreSQL from Debian's packages into the engines directory, also if it exists already. */
+  /** Unpacks PostgreSQL from Debian's packages into the engines directory, also if the system has one. */
   readonly ownPostgres?: boolean;
   /** Takes PostgreSQL and MySQL from conda-forge, also if the machine has others. With `mysql` only MySQL. */
   readonly conda?: boolean;
@@ -141,15 +142,25 @@ export interface NamedEngines {
   readonly postgresDirectory?: string | undefined;
 }
 
+/** Existing servers show that the MySQL of the machine works, whatever its profile of AppArmor seems to say. */
+const anyMysql = (hasServers: () => Promise<boolean>): Part => ({
+  ...mysql({}),
+  present: async () =>
+    stateOf((await presentMysql()) ?? ((await hasServers()) ? await ifInstalled(findMysql()) : undefined)),
+});
+
 /** What a machine needs to run clusters. */
-export async function partsOfMachine(named: NamedEngines): Promise<readonly Part[]> {
+export async function partsOfMachine(
+  named: NamedEngines,
+  hasServers: () => Promise<boolean>,
+): Promise<readonly Part[]> {
   const hasOtherPostgres =
     named.postgresDirectory === undefined || (await findEachPostgres('originals')).length > 0;
   return [
     ...users,
     ...(named.postgresDirectory === undefined ? [anyPostgres] : []),
     ...(hasOtherPostgres ? [extension] : []),
-    ...(named.mysqlDirectory === undefined ? [mysql({})] : []),
+    ...(named.mysqlDirectory === undefined ? [anyMysql(hasServers)] : []),
   ];
 }
 

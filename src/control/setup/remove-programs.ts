@@ -1,4 +1,4 @@
-import { access, constants, readdir, rmdir } from 'node:fs/promises';
+import { access, constants, readdir, realpath, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import {
   enginesDirectory,
@@ -12,10 +12,11 @@ import {
   libraryDirectory,
   packagedMark,
 } from '../../base/engines/installation/postgres-extension.ts';
+import { unlessMissing } from '../../base/core/errors/has-code.ts';
 import { engineKinds } from '../../base/engines/registry.ts';
 import { lookUpUser } from '../../base/system/engine-user.ts';
 import { removeTree } from '../../base/system/file-tree.ts';
-import { hasProcesses } from '../../base/system/process-identity.ts';
+import { findByPath, hasProcesses } from '../../base/system/process-identity.ts';
 import { findMadeUser, removeEngineUser } from './engine-user.ts';
 import type { Removable } from './removable.ts';
 import { progress } from './report.ts';
@@ -65,6 +66,8 @@ async function installedUsers(): Promise<readonly Removable[]> {
 
 /** Do database servers of any installation run? Without root they run as the user of their agent. */
 export async function enginesRun(): Promise<boolean> {
+  const engines = await unlessMissing(realpath(enginesDirectory()));
+  if (engines !== undefined && findByPath(engines).length > 0) return true;
   if (process.getuid?.() !== 0) return false;
   const users = await Promise.all(engineKinds.map(({ systemUser }) => lookUpUser(systemUser)));
   return users.some((user) => user !== undefined && hasProcesses(user.uid));

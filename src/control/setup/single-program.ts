@@ -45,15 +45,14 @@ export async function installSingleProgram(
   update: boolean,
 ): Promise<Found> {
   const { name, title, oldestVersion, find } = program;
-  const present = await ifInstalled(find());
-  const linked = await realpath(join(engines, name)).catch(() => undefined);
-  const builds = present === undefined ? [] : await ownBuilds(engines, name);
-  const paths = await Promise.all(builds.map(({ path }) => realpath(path)));
-  const own = builds.find((_, index) => paths[index] === linked);
-  if (present !== undefined && (!update || own === undefined)) return present;
+  const before = await stateOf(program, engines, update);
+  if (before.kept !== undefined) return before.kept;
   const byHand = `Install ${title} ${oldestVersion} or newer yourself, as ${join(engines, name, 'usr/bin', name)} or in /usr/local/bin.`;
-  const source = own?.source ?? (await chooseSource(title, `Or: ${byHand}`));
+  const source = before.own?.source ?? (await chooseSource(title, `Or: ${byHand}`));
   return whileFilling({ title, engines, neededBytes }, async (filling) => {
+    // Another setup may have had the lock.
+    const { kept, own } = await stateOf(program, engines, update);
+    if (kept !== undefined) return kept;
     const path =
       source === 'debian'
         ? await fromDebian(program, own, filling)
@@ -61,6 +60,20 @@ export async function installSingleProgram(
     if (path !== undefined) await pointTo(path, join(engines, name), filling.temporary);
     return find();
   });
+}
+
+/** `kept`: the installed program, if setup has nothing to do. `own`: its build, if setup has made it. */
+async function stateOf(
+  { name, find }: SingleProgram,
+  engines: string,
+  update: boolean,
+): Promise<{ readonly kept: Found | undefined; readonly own: OwnBuild | undefined }> {
+  const present = await ifInstalled(find());
+  const linked = await realpath(join(engines, name)).catch(() => undefined);
+  const builds = present === undefined ? [] : await ownBuilds(engines, name);
+  const paths = await Promise.all(builds.map(({ path }) => realpath(path)));
+  const own = builds.find((_, index) => paths[index] === linked);
+  return { kept: update && own !== undefined ? undefined : present, own };
 }
 
 function isWanted({ title, seriesOf }: SingleProgram, own: OwnBuild | undefined, offer: Offer): boolean {

@@ -1,12 +1,13 @@
 import { open, readdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
+import { ifInstalled } from '../../base/engines/installation/installation.ts';
 import {
   packagedPostgres,
   postgresIn,
   postgresOfBuild,
   type PostgresInstallation,
 } from '../../base/engines/installation/postgres-installation.ts';
-import { addBuild, firstPlace, isOutdated, moveToBuild, type OwnBuild } from './builds.ts';
+import { addBuild, firstPlace, isOutdated, moveToBuild, ownBuilds, type OwnBuild } from './builds.ts';
 import { installExtensionInto } from './compute-extension.ts';
 import { PrivateApt } from './private-apt.ts';
 import { findLoader, unpack, whileFilling, type Filling } from './private-prefix.ts';
@@ -45,7 +46,10 @@ export async function unpackPostgres(engines: string, wanted?: number): Promise<
         'Install PostgreSQL yourself.',
       );
     }
-    return unpackMajor(apt, major, filling);
+    const own = (await ownBuilds(engines, 'postgres')).find(({ version }) => version === String(major));
+    const isCurrent = own?.source === 'debian' && !isOutdated(own, await apt.offer(packagesOf(major)));
+    const present = isCurrent ? await ifInstalled(postgresIn(postgresOfBuild(own))) : undefined;
+    return present ?? unpackMajor(apt, major, filling);
   });
 }
 

@@ -24,7 +24,8 @@ export function mysqlFiles(version: string, places: readonly [string, string, st
     ...plugins.map((name) => `${places[1]}/${name}.so`),
     `${places[2]}/english/errmsg.sys`,
   ];
-  return Object.fromEntries(names.map((name) => [name, printing(`mysqld  Ver ${version} for Linux`)]));
+  const program = `${printing(`mysqld  Ver ${version} for Linux`)}case "$*" in *--initialize*) mkdir '#innodb_redo';; esac\n`;
+  return Object.fromEntries(names.map((name) => [name, program]));
 }
 
 export async function writeFiles(directory: string, files: Files): Promise<void> {

@@ -2,6 +2,7 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { findEachMysql, findEachPostgres } from '../../../src/base/engines/installation/installation.ts';
+import { installExtension } from '../../../src/control/setup/compute-extension.ts';
 import { installCondaPostgres } from '../../../src/control/setup/conda-postgres.ts';
 import { etcd } from '../../../src/control/setup/etcd.ts';
 import { installMysql, updateMysql } from '../../../src/control/setup/mysql.ts';
@@ -34,6 +35,7 @@ beforeEach(async () => {
 });
 afterEach(() => {
   vi.unstubAllEnvs();
+  vi.restoreAllMocks();
 });
 
 const offered = (name: string, version: string, files: Files = {}): CondaPackage => ({
@@ -123,5 +125,36 @@ test('without Debian and without conda, the error names conda', async () => {
   vi.stubEnv('PATH', onlyApt);
   await expect(installMysql(engines, { version: '28.4' })).rejects.toMatchObject({
     advice: expect.stringContaining('Put conda, mamba or micromamba on the PATH'),
+  });
+});
+
+test('a channel that cannot be reached is not taken for one without the version', async () => {
+  await conda.offer([]);
+  await expect(installMysql(engines, { version: '28.4' })).rejects.toThrow('no list of packages');
+});
+
+/** A PostgreSQL 18 that is not from conda-forge, with an extension of other sources and without headers. */
+const addOtherPostgres = (): Promise<void> =>
+  writeFiles(join(engines, 'postgres-18/usr/lib/postgresql/18'), {
+    'bin/postgres': printing('postgres (PostgreSQL) 18.1'),
+    'bin/pg_config': '#!/bin/sh\necho "$(dirname "$0")/../share"\n[ "$1" = --sharedir ] || echo absent\n',
+    'share/extension/kluster.build': 'earlier',
+  });
+
+test('setup warns before compute nodes change to the PostgreSQL of conda-forge', async () => {
+  await addOtherPostgres();
+  await conda.offer(channel('3.5.1'));
+  const printed = vi.spyOn(process.stderr, 'write');
+  await installCondaPostgres(engines);
+  expect(printed).toHaveBeenCalledWith(
+    expect.stringContaining(`compute nodes that use ${engines}/postgres-18/`),
+  );
+});
+
+test('conda is not advised for an outdated extension that a user cannot build', async () => {
+  await addOtherPostgres();
+  vi.spyOn(process, 'getuid').mockReturnValue(1000);
+  await expect(installExtension()).rejects.toMatchObject({
+    advice: expect.stringMatching(/^Let an administrator install/),
   });
 });

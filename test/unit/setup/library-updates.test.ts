@@ -1,17 +1,20 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readdir, readFile, readlink, rm, utimes } from 'node:fs/promises';
+import { readdir, readFile, readlink, rm, symlink, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { findMysql } from '../../../src/base/engines/installation/installation.ts';
 import { etcd } from '../../../src/control/setup/etcd.ts';
+import { installParts } from '../../../src/control/setup/install-parts.ts';
+import { allParts } from '../../../src/control/setup/parts.ts';
+import { enginesRun } from '../../../src/control/setup/remove-programs.ts';
 import { installMysql, updateMysql } from '../../../src/control/setup/mysql.ts';
 import { removeMysql } from '../../../src/control/setup/mysql-versions.ts';
 import { pgbouncer } from '../../../src/control/setup/pgbouncer.ts';
 import { isDebian } from '../../../src/control/setup/private-apt.ts';
 import { oldLibraryLines, removeReplacedBuilds } from '../../../src/control/setup/replaced-builds.ts';
 import { installSingleProgram } from '../../../src/control/setup/single-program.ts';
-import { localDebian, mysqlFiles, printing } from '../../support/update/package-sources.ts';
+import { localConda, localDebian, mysqlFiles, printing } from '../../support/update/package-sources.ts';
 import { ownDirectory } from '../../support/scratch.ts';
 
 let engines: string;
@@ -29,7 +32,10 @@ const mysql = (version: string) => ({
   },
 });
 const builds = async (): Promise<readonly string[]> =>
-  (await readdir(engines)).filter((name) => /-\d/.test(name)).toSorted();
+  (await readdir(engines, { withFileTypes: true }))
+    .filter((entry) => entry.isDirectory())
+    .map(({ name }) => name)
+    .toSorted();
 
 describe.runIf(await isDebian())('updates from Debian', () => {
   beforeEach(async () => {
@@ -50,6 +56,7 @@ describe.runIf(await isDebian())('updates from Debian', () => {
   });
   afterEach(() => {
     vi.unstubAllEnvs();
+    vi.restoreAllMocks();
   });
 
   test('a newer library gives a new build of the same MySQL, and the old one stays while it is used', async () => {
@@ -82,6 +89,66 @@ describe.runIf(await isDebian())('updates from Debian', () => {
     await completed(new Date(0));
     await removeReplacedBuilds(engines);
     expect(await builds()).toEqual(['mysql-28.4.1-build2']);
+  });
+
+  test('a build ages from its direct successor, and all its names lead on', async () => {
+    const first = await installMysql(engines, { version: '28.4' });
+    for (const version of ['3.5.2-1', '3.5.3-1', '3.5.4-1']) {
+      await publish(openssl(version));
+      await updateMysql(engines);
+    }
+    // As after a setup that was killed before it changed the link.
+    await rm(join(engines, 'mysql'));
+    await symlink('mysql-28.4.1', join(engines, 'mysql'));
+    for (const build of ['build2', 'build3']) await utimes(`${first.directory}-${build}/packages.json`, 0, 0);
+    await removeReplacedBuilds(engines);
+    expect(await builds()).toEqual(['mysql-28.4.1-build3', 'mysql-28.4.1-build4']);
+    for (const name of ['mysql', 'mysql-28.4.1', 'mysql-28.4.1-build2'])
+      expect(await readlink(join(engines, name))).toBe('mysql-28.4.1-build3');
+    expect((await findMysql({ directory: first.directory })).version).toBe('28.4.1');
+    expect((await findMysql()).directory).toBe(`${first.directory}-build4`);
+  });
+
+  test('a build that prints its version, but does not start, replaces nothing', async () => {
+    await installMysql(engines, { version: '28.4' });
+    const server = mysql('28.4.1')['mysql-server-core'];
+    const mysqld = `${String(server.files['usr/sbin/mysqld'])}case "$*" in *--init-file*) exit 1;; esac\n`;
+    const files = { ...server.files, 'usr/sbin/mysqld': mysqld };
+    await publish({ 'mysql-server-core': { ...server, version: '28.4.1-2', files } });
+    await expect(updateMysql(engines)).rejects.toThrow('does not start');
+    expect(await builds()).toEqual(['mysql-28.4.1']);
+  });
+
+  test('a MySQL from Debian gets its fixes beside a newer one from conda-forge', async () => {
+    await installMysql(engines, { version: '28.4' });
+    const files = mysqlFiles('28.7.0', ['bin', 'lib/plugin', 'share/mysql']);
+    const names = ['mysql-server', 'mysql-client', 'openssl'];
+    await (
+      await localConda()
+    ).offer(names.map((name) => ({ name, version: '28.7.0', build_string: '0', files })));
+    await publish(openssl('3.5.2-1'));
+    await updateMysql(engines, 'conda-forge');
+    expect(await builds()).toEqual(['mysql-28.4.1', 'mysql-28.4.1-build2', 'mysql-28.7.0-build1']);
+  });
+
+  test('an uninstall without root sees the servers of other homes', async () => {
+    const { directory } = await installMysql(engines, { version: '28.4' });
+    vi.spyOn(process, 'getuid').mockReturnValue(1000);
+    expect(await enginesRun()).toBe(false);
+    const server = spawn(join(directory, 'usr/bin/sleep'), ['600']);
+    onTestFinished(() => void server.kill());
+    expect(await enginesRun()).toBe(true);
+  });
+
+  test('setup does without PgBouncer, installs it once, and fails if it cannot fix it', async () => {
+    const part = allParts({ update: true }).filter(({ name }) => name === 'PgBouncer');
+    expect(await installParts(part, { onlyMissing: false })).toBe(true);
+    const files = { 'usr/sbin/pgbouncer': printing('PgBouncer 1.26.1') };
+    await publish({ pgbouncer: { version: '1.26.1-1', depends: 'libssl3', files } });
+    await Promise.all([1, 2].map(() => installSingleProgram(pgbouncer, engines, false)));
+    expect(await builds()).toEqual(['pgbouncer-1.26.1']);
+    await publish({ pgbouncer: { version: '1.26.1-2', depends: 'absent', files } });
+    expect(await installParts(part, { onlyMissing: false })).toBe(false);
   });
 
   test('a MySQL of an earlier Kluster is unpacked again, and all builds of a version are removed with it', async () => {

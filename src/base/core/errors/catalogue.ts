@@ -205,7 +205,7 @@ export const errorCatalogue = {
     code: 70002,
     status: 503,
     meaning: 'MySQL or PostgreSQL is not installed on a machine.',
-    hint: 'Run `kluster setup` on that machine, with `--mysql VERSION` if the message names one. Or set mysqlDirectory or postgresDirectory in its config.json.',
+    hint: 'Run `kluster setup` on that machine, with `--mysql VERSION` if the message names one. Or set mysqlDirectory or postgresDirectory in its config.json. If setup has run with another HOME, name its engines directory in KLUSTER_ENGINES.',
   },
   version_mismatch: {
     code: 70002,

@@ -69,14 +69,9 @@ async function mysqlPlaces({ directory }: FindOptions): Promise<readonly string[
   return [directory, ...(await mysqlVersionsIn(directory))];
 }
 
-const mysqlOpener = ({ directory }: FindOptions): typeof mysqlIn =>
-  directory === undefined ? unconfinedMysqlIn : mysqlIn;
-
-/** Every version of MySQL 8.4 or newer, the newest first. Of equal ones, that of setup comes before the host's own. */
-export async function findEachMysql(options: FindOptions = {}): Promise<readonly MysqlInstallation[]> {
+async function eachMysql(options: FindOptions, open: typeof mysqlIn): Promise<readonly MysqlInstallation[]> {
   const found = new Map<string, MysqlInstallation>();
   const places = await mysqlPlaces(options);
-  const open = mysqlOpener(options);
   for (const installation of await Promise.all(places.map((place) => ifInstalled(open(place))))) {
     if (installation !== undefined && !found.has(installation.version))
       found.set(installation.version, installation);
@@ -84,13 +79,21 @@ export async function findEachMysql(options: FindOptions = {}): Promise<readonly
   return [...found.values()].toSorted((a, b) => compareVersions(b.version, a.version));
 }
 
+/** Every version of MySQL 8.4 or newer, the newest first. Of equal ones, that of setup comes before the host's own. */
+export const findEachMysql = (options: FindOptions = {}): Promise<readonly MysqlInstallation[]> =>
+  eachMysql(options, mysqlIn);
+
+/** The same without one that AppArmor seems to confine. That is only a guess, so it must not decide about existing data. */
+export const findEachUnconfinedMysql = (options: FindOptions = {}): Promise<readonly MysqlInstallation[]> =>
+  eachMysql(options, options.directory === undefined ? unconfinedMysqlIn : mysqlIn);
+
 /**
- * The newest MySQL. Not for existing data, which belongs to one version.
+ * The newest MySQL; a confined one only if there is no other. Not for existing data, which belongs to one version.
  * @throws KlusterError engine_missing with each searched directory and the reason why it is not usable.
  */
 export async function findMysql(options: FindOptions = {}): Promise<MysqlInstallation> {
-  const [newest] = await findEachMysql(options);
-  return newest ?? firstUsable('MySQL', await mysqlPlaces(options), mysqlOpener(options));
+  const [newest] = await findEachUnconfinedMysql(options);
+  return newest ?? firstUsable('MySQL', await mysqlPlaces(options), mysqlIn);
 }
 
 /**

@@ -1,3 +1,4 @@
+import { pinnedInstances } from '../../../agent/instances/pinned-instances.ts';
 import type { Home } from '../../manager/home.ts';
 import { readHomeConfig } from '../../manager/home-config.ts';
 import { installParts } from '../../setup/install-parts.ts';
@@ -8,7 +9,9 @@ import { remark } from '../terminal.ts';
 
 /** Installs what this machine lacks to run clusters. It says nothing when there is nothing to do. */
 export async function setUpMachine(context: CliContext, home: Home): Promise<void> {
-  await complete(context, await partsOfMachine((await readHomeConfig(home)) ?? {}));
+  const hasServers = async (): Promise<boolean> =>
+    (await Promise.all([home.metadataDirectory, home.agentDirectory].map(pinnedInstances))).flat().length > 0;
+  await complete(context, await partsOfMachine((await readHomeConfig(home)) ?? {}, hasServers));
 }
 
 /** Installs what a manager needs that is one of several. */

@@ -16,8 +16,8 @@ export async function changeVersion(
 ): Promise<void> {
   const former = server.view().engineVersion;
   if (former === version) {
-    if (runsReplacedBuild(server.view(), engines)) await server.stop('fast');
-    await server.start();
+    if (runsReplacedBuild(server.view(), engines)) await restartWithNewBuild(server, engines);
+    else await server.start();
     return;
   }
   try {
@@ -28,6 +28,22 @@ export async function changeVersion(
     if (server.view().pid === null) await restartWith(server, former);
     else throw new KlusterError('metadata', error.message);
     throw error;
+  }
+}
+
+async function restartWithNewBuild(server: Server, engines: AgentDescription['engines']): Promise<void> {
+  const { engine, engineVersion } = server.view();
+  const build = engines[engine]?.installed?.find(({ version }) => version === engineVersion)?.directory;
+  await server.stop('fast');
+  try {
+    await server.start();
+  } catch (error) {
+    if (!(error instanceof KlusterError) || error.kind !== 'instance_start_failed') throw error;
+    throw new KlusterError(
+      error.kind,
+      `${error.message}. To go back to the former libraries, move ${build ?? 'the new build'} out of the engines directory, and run \`kluster down\` and \`kluster up\``,
+      { cause: error },
+    );
   }
 }
 

@@ -54,9 +54,10 @@ export function metadataServerStep({ from, to }: Upgrade): Step<Services> {
         return null;
       } catch (error) {
         if (!(error instanceof KlusterError) || error.kind !== 'instance_start_failed') throw error;
+        const what = from === to ? 'its new libraries' : `MySQL ${to}, and still has ${from}`;
         throw new KlusterError(
           'update_stopped',
-          `the metadata server does not start with MySQL ${to}, and still has ${from}: ${errorText(error)}`,
+          `the metadata server does not start with ${what}: ${errorText(error)}`,
         );
       }
     },

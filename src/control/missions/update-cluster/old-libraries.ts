@@ -54,6 +54,10 @@ export const proxyRestartStep = (proxy: InstancePlace): Step<Services> => ({
   deadlineMs: restartDeadlineMs,
   retry: restartRetry,
   async run({ services, signal, jobId }) {
+    const { database, proxies } = services.catalog;
+    const recorded = await database.read((sql) => proxies.findByAddress(sql, proxy), signal);
+    // It gets the new libraries when its user starts it.
+    if (recorded?.status === 'manual_stop') return null;
     const key = `job${String(jobId)}-libraries`;
     await services.agents.of(proxy).restart(instanceId(proxy.instanceId), key, { signal });
     return null;

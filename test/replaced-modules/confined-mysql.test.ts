@@ -1,0 +1,26 @@
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { KlusterError } from '../../src/base/core/errors/kluster-error.ts';
+import { findEachMysql, findMysql } from '../../src/base/engines/installation/installation.ts';
+import { partsOfMachine } from '../../src/control/setup/parts.ts';
+import { ownDirectory } from '../support/scratch.ts';
+import { mysqlFiles, writeFiles } from '../support/update/package-sources.ts';
+
+vi.mock(import('../../src/base/engines/installation/mysql-installation.ts'), async (original) => ({
+  ...(await original()),
+  unconfinedMysqlIn: () => Promise.reject(new KlusterError('engine_missing', 'AppArmor confines it')),
+}));
+
+test('a MySQL that seems confined still runs existing servers, but is not enough for a new installation', async () => {
+  const engines = await ownDirectory();
+  vi.stubEnv('KLUSTER_ENGINES', engines);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await writeFiles(join(engines, 'mysql-28.4.1'), mysqlFiles('28.4.1', ['bin', 'lib/plugin', 'share']));
+  expect((await findEachMysql())[0]?.version).toBe('28.4.1');
+  expect((await findMysql()).version).toBe('28.4.1');
+  const isEnough = async (hasServers: boolean) => {
+    const parts = await partsOfMachine({}, () => Promise.resolve(hasServers));
+    return (await parts.find(({ name }) => name === 'MySQL')?.present())?.isComplete;
+  };
+  expect([await isEnough(true), await isEnough(false)]).toEqual([true, false]);
+});
