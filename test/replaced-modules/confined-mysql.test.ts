@@ -6,6 +6,8 @@ import { partsOfMachine } from '../../src/control/setup/parts.ts';
 import { ownDirectory } from '../support/scratch.ts';
 import { mysqlFiles, writeFiles } from '../support/update/package-sources.ts';
 
+// The set-up of the tests has loaded the search already.
+vi.hoisted(() => vi.resetModules());
 vi.mock(import('../../src/base/engines/installation/mysql-installation.ts'), async (original) => ({
   ...(await original()),
   unconfinedMysqlIn: () => Promise.reject(new KlusterError('engine_missing', 'AppArmor confines it')),
