@@ -84,7 +84,7 @@ async function measure(fleet: BusyFleet, maintained: number): Promise<Result> {
     ],
     method:
       `${String(clusters)} clusters, each with ${String(writersOfCluster)} writers that pause ${String(writerPauseMs)} ms between transactions. ` +
-      `Healing begins after ${String(healAfterSeconds)} s. Maintenance has aborted ${shown(aborted)} transactions. ` +
+      `Healing begins after ${String(healAfterSeconds)} s. Transactions that maintenance has aborted: ${shown(aborted)}. ` +
       `${shown(lost)} of ${shown(acknowledged)} acknowledged writes are lost.`,
     faults: [
       ...(lost === 0 ? [] : [`${String(lost)} acknowledged rows are lost`]),
