@@ -278,7 +278,7 @@ it('every screen is accessible in both languages and themes, also on a phone', a
       if (!settings.names.includes(name)) continue;
       await page.goto(`${installation.url}${path}`);
       await main(page).locator('h1').first().waitFor();
-      await page.locator('p[role=status]').waitFor({ state: 'detached' });
+      await page.locator('p[role=status]').first().waitFor({ state: 'detached' });
       await browser.picture(page, `${String(index)}-${name}`);
       for (const obstacle of await browser.obstacles(page))
         found.push(`${name} ${settings.theme} ${String(settings.width)}: ${obstacle}`);
