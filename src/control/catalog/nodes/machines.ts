@@ -73,11 +73,12 @@ const perAddress = [
 ] as const;
 
 const selectMachines = `
-  SELECT machine.*, COALESCE(agent.agent_port, machine.nodemgr_port) AS agent_port,
-         absence.reason AS absence_reason, absence.quiet_until
+  SELECT machine.*, COALESCE(agent.agent_port, machine.nodemgr_port) AS agent_port
     FROM server_nodes AS machine LEFT JOIN kluster_agents AS agent ON agent.hostaddr = machine.hostaddr
-    LEFT JOIN kluster_machine_absences AS absence ON absence.hostaddr = machine.hostaddr
    WHERE machine.machine_type IS NOT NULL`;
+
+/** What was registered, without the present state of its host. */
+type Registration = Omit<Machine, 'absence'>;
 
 export function parsePortRange(text: string): PortRange {
   const [, first, last] = /^(\d+)-(\d+)$/.exec(text) ?? [];
@@ -87,7 +88,7 @@ export function parsePortRange(text: string): PortRange {
 
 export const portRangeText = (range: PortRange): string => `${String(range.first)}-${String(range.last)}`;
 
-function parseMachine(row: SqlRow): Machine {
+function parseMachine(row: SqlRow): Registration {
   return {
     id: machineId(numberOf(row, 'id')),
     hostaddr: textOf(row, 'hostaddr'),
@@ -102,13 +103,13 @@ function parseMachine(row: SqlRow): Machine {
     compDatadir: listOf(row, 'comp_datadir'),
     totalMemoryMb: numberOf(row, 'total_mem'),
     totalCpuCores: numberOf(row, 'total_cpu_cores'),
-    ...(row['absence_reason'] !== null && {
-      absence: {
-        reason: oneOf(row, 'absence_reason', absenceReasons),
-        quietUntil: numberOf(row, 'quiet_until'),
-      },
-    }),
   };
+}
+
+function parseWithAbsence(row: SqlRow): Machine {
+  if (row['reason'] === null) return parseMachine(row);
+  const absence = { reason: oneOf(row, 'reason', absenceReasons), quietUntil: numberOf(row, 'quiet_until') };
+  return { ...parseMachine(row), absence };
 }
 
 /** The public columns use commas as separators, so a path must not contain one. */
@@ -140,19 +141,21 @@ export class Machines {
   list(sql: Sql, filter: MachineFilter = {}): Promise<readonly Machine[]> {
     const { hostaddr = null, machineType = null, state = null } = filter;
     return sql.rows(
-      `${selectMachines} AND (? IS NULL OR machine.hostaddr = ?) AND (? IS NULL OR machine.machine_type = ?)
-         AND (? IS NULL OR machine.node_stats = ?) ORDER BY machine.id`,
+      `SELECT machine.*, absence.reason, absence.quiet_until FROM (${selectMachines}) AS machine
+         LEFT JOIN kluster_machine_absences AS absence ON absence.hostaddr = machine.hostaddr
+        WHERE (? IS NULL OR machine.hostaddr = ?) AND (? IS NULL OR machine.machine_type = ?)
+          AND (? IS NULL OR machine.node_stats = ?) ORDER BY machine.id`,
       [hostaddr, hostaddr, machineType, machineType, state, state],
-      parseMachine,
+      parseWithAbsence,
     );
   }
 
-  async find(sql: Sql, key: MachineKey): Promise<Machine | undefined> {
-    const [machine] = await this.list(sql, key);
-    return machine;
+  find(sql: Sql, { hostaddr, machineType }: MachineKey): Promise<Registration | undefined> {
+    const query = `${selectMachines} AND machine.hostaddr = ? AND machine.machine_type = ?`;
+    return firstRow(sql, query, [hostaddr, machineType], parseMachine);
   }
 
-  findById(sql: Sql, id: MachineId): Promise<Machine | undefined> {
+  findById(sql: Sql, id: MachineId): Promise<Registration | undefined> {
     return firstRow(sql, `${selectMachines} AND machine.id = ?`, [id], parseMachine);
   }
 
