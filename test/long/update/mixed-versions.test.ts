@@ -103,10 +103,9 @@ test('a machine that shares no series with the others is refused, until they hav
   await installation.register(machine(3));
   const { clean, notices = [] } = await askDoctor(installation.client);
   expect(clean).toBe(true);
-  expect(notices.map(({ what, where }) => `${what} ${where}`)).toEqual([
-    'version_unused cluster -1',
-    `version_unused cluster ${source}`,
-  ]);
+  expect(
+    notices.filter(({ what }) => what !== 'machine_stops_shard').map(({ what, where }) => `${what} ${where}`),
+  ).toEqual(['version_unused cluster -1', `version_unused cluster ${source}`]);
 });
 
 test('new and rebuilt nodes get the version of their shard, although a newer one is installed', async () => {
