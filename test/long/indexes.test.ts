@@ -123,9 +123,10 @@ test('an index of another ICU is rebuilt when no compute node can use it', async
       WHERE attrelid = 'in_german'::regclass`);
     await own.end();
     if (at === 0)
-      expect((await askDoctor(installation.client)).findings.map(({ what }) => what)).toContain(
-        'index_outdated',
-      );
+      expect((await askDoctor(installation.client)).findings).toMatchObject([
+        { what: 'definitions_differ' },
+        { what: 'index_outdated' },
+      ]);
     else await job('control_instance', { hostaddr, port, control: 'restart' });
   }
   await expectHealthy(installation.client, 120_000, isIdle);
