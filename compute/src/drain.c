@@ -38,6 +38,9 @@
 #define NEXT_MESSAGE_WAIT 200
 #define CLOSE_WAIT 400
 
+/* In ms; longer than the time between two checks of the manager. */
+#define CUT_OFF_TIME 90000
+
 typedef enum Stage
 {
 	OFF,
@@ -50,13 +53,29 @@ static const struct config_enum_entry stages[] = {{"off", OFF, false},
 												  {"dismiss", DISMISS, false},
 												  {NULL, 0, false}};
 
+typedef enum Reach
+{
+	UNKNOWN_REACH,
+	ALL_SHARDS,
+	NOT_ALL_SHARDS
+} Reach;
+
+static const struct config_enum_entry reaches[] = {{"unknown", UNKNOWN_REACH, false},
+												   {"all", ALL_SHARDS, false},
+												   {"not_all", NOT_ALL_SHARDS, false},
+												   {NULL, 0, false}};
+
 /* The stage in the lower half, and the process that has set it in the upper one. */
 static pg_atomic_uint64 *order = NULL;
+
+/* The time until which this node counts as cut off from a shard. */
+static pg_atomic_uint64 *cut_off_until = NULL;
 
 /* For each slot the process of an application's session, or 0. */
 static volatile pid_t *sessions = NULL;
 
 static int own_stage = OFF;
+static int own_verdict = UNKNOWN_REACH;
 static char *unused_health = NULL;
 
 static const PQcommMethods *next_methods = NULL;
@@ -194,11 +213,11 @@ withdraw_order(int code, Datum argument)
 
 /* A stored value would drain the node with each start or login. */
 static bool
-check_stage(int *value, void **extra, GucSource source)
+check_unstored(int *value, void **extra, GucSource source)
 {
-	if (*value == OFF || source == PGC_S_SESSION)
+	if (*value == 0 || source == PGC_S_SESSION)
 		return true;
-	GUC_check_errdetail("Only SET can change kluster.drain.");
+	GUC_check_errdetail("Only SET can change this parameter.");
 	return false;
 }
 
@@ -233,6 +252,17 @@ assign_stage(int value, void *extra)
 	}
 }
 
+static void
+assign_reach(int value, void *extra)
+{
+	if (MyProcPort == NULL || value == UNKNOWN_REACH)
+		return;
+	pg_atomic_write_u64(cut_off_until,
+						value == ALL_SHARDS
+							? 0
+							: TimestampTzPlusMilliseconds(GetCurrentTimestamp(), CUT_OFF_TIME));
+}
+
 static bool
 is_drained(void)
 {
@@ -255,6 +285,8 @@ show_health(void)
 	topology = kluster_topology_if_set();
 	if (topology == NULL || topology->refuses == KLUSTER_NO_QUERIES)
 		return "closed";
+	if (GetCurrentTimestamp() < (TimestampTz) pg_atomic_read_u64(cut_off_until))
+		return "cut_off";
 	if (topology->metadata_host == NULL)
 		return "serving";
 	if (kluster_ddl_has_given_up())
@@ -270,9 +302,12 @@ begin(void)
 {
 	bool found;
 
-	order = ShmemInitStruct("kluster drain", sizeof(pg_atomic_uint64), &found);
-	if (!found)
-		pg_atomic_init_u64(order, 0);
+	order = ShmemInitStruct("kluster drain", 2 * sizeof(pg_atomic_uint64), &found);
+	cut_off_until = order + 1;
+	if (found)
+		return;
+	pg_atomic_init_u64(order, 0);
+	pg_atomic_init_u64(cut_off_until, 0);
 }
 
 void
@@ -282,9 +317,12 @@ kluster_drain_init(void)
 
 	DefineCustomEnumVariable("kluster.drain",
 							 "Lets applications leave this compute node while this session lives.", NULL,
-							 &own_stage, OFF, stages, PGC_SUSET, hidden, check_stage, assign_stage, NULL);
+							 &own_stage, OFF, stages, PGC_SUSET, hidden, check_unstored, assign_stage, NULL);
+	DefineCustomEnumVariable("kluster.reached_shards", "Tells this compute node what the manager has found.",
+							 NULL, &own_verdict, UNKNOWN_REACH, reaches, PGC_SUSET, hidden, check_unstored,
+							 assign_reach, NULL);
 	DefineCustomStringVariable("kluster.health", "Shows whether this compute node serves applications.", NULL,
 							   &unused_health, "", PGC_INTERNAL, hidden, NULL, NULL, show_health);
-	kluster_share(sizeof(pg_atomic_uint64), NULL, begin);
+	kluster_share(2 * sizeof(pg_atomic_uint64), NULL, begin);
 	kluster_share_slots("kluster drained sessions", sizeof(pid_t), (void **) &sessions);
 }

@@ -11,6 +11,9 @@
  *
  * This concerns neither Kluster's own sessions nor those on the local socket. The clients of a pooler must stay connected during a
  * restart, so the manager deals with the pooler itself.
+ *
+ * Only the manager can tell a shard that is down from one that only this node cannot reach. It sets kluster.reached_shards then, and
+ * kluster.health says `cut_off` until the manager takes this back or has not repeated it for some time.
  */
 #ifndef KLUSTER_DRAIN_H
 #define KLUSTER_DRAIN_H

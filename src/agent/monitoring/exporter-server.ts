@@ -90,6 +90,11 @@ export class ExporterServer {
         else reply(503, 'unavailable\n');
         return;
       }
+      // HAProxy's agent-check reads one line, without the head of HTTP.
+      if (path === '/health/haproxy' && serves !== undefined && request.method === 'GET') {
+        request.socket.end((await serves()) ? 'ready\n' : 'drain\n');
+        return;
+      }
       if (request.method !== 'GET' || path !== '/metrics') {
         reply(404, 'The metrics are at /metrics.\n');
         return;

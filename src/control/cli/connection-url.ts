@@ -51,7 +51,7 @@ export function jdbcUrl(access: ServerAccess): string {
 }
 
 /** Without a limit, libpq waits minutes for a lost machine before it tries the next one. */
-const connectSeconds = '5';
+export const connectSeconds = '5';
 
 function placeOf(access: ServerAccess): string {
   const servers = [access, ...(access.others ?? [])].map(

@@ -37,6 +37,8 @@ export interface ServerChoice {
   readonly beside?: ProxyKind;
   /** All compute nodes of the cluster, or the servers beside them. */
   readonly all?: boolean;
+  /** If no compute node is named, the client also gets the other ones, because the first may drain. */
+  readonly withFallback?: boolean;
 }
 
 /**
@@ -55,7 +57,8 @@ export async function serverAccess(
     return tlsOf(access.hostaddr) === undefined ? access : { ...access, authority: home.serverAuthorityFile };
   }
   return withCatalog(home, signal, async (catalog) => {
-    const access = await clusterServer(catalog, wanted, signal);
+    const isAny = choice.withFallback === true && wanted.kind === 'compute' && wanted.comp === null;
+    const access = await clusterServer(catalog, isAny ? { ...wanted, all: 'active first' } : wanted, signal);
     const certified = await catalog.database.read((sql) => catalog.certificates.list(sql), signal);
     const servers = [access, ...(access.others ?? [])];
     const until = Math.min(...servers.map(({ hostaddr }) => certified.get(hostaddr)?.getTime() ?? 0));
@@ -88,7 +91,7 @@ type WantedInCluster = {
   /** Null: the only one. */
   readonly cluster: string | null;
   /** Those of all compute nodes, instead of one. */
-  readonly all?: true;
+  readonly all?: true | 'active first';
 } & (
   | { readonly kind: 'compute'; readonly comp: Chosen; readonly application: boolean }
   /** Beside this compute node. */
@@ -216,7 +219,7 @@ async function clusterServer(
     throw new KlusterError('metadata', `the catalog has no ${purpose} account of cluster ${cluster.name}`);
   }
   const { hostaddr, port } = await addressOf(catalog, cluster, { wanted, signal });
-  if (wanted.all === true) {
+  if (wanted.all !== undefined) {
     const [first = { hostaddr, port }, ...others] = await allAddresses(catalog, cluster, { wanted, signal });
     return { engine: 'postgres', ...first, others, ...account, database: 'postgres' };
   }
@@ -246,8 +249,11 @@ async function allAddresses(
         : computeNodes.list(sql, { clusterId }),
     signal,
   );
+  const isLate = ({ status }: ComputeNode | ProxyNode): number =>
+    Number(wanted.all === 'active first' && status !== 'active');
   return servers
     .filter(({ status }) => status !== 'creating' && status !== 'deleted')
+    .toSorted((one, other) => isLate(one) - isLate(other))
     .map(({ hostaddr, port }) => ({ hostaddr, port }));
 }
 

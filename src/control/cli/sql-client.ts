@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { findMysql, findPostgres } from '../../base/engines/installation/installation.ts';
 import { databaseArgument } from '../../base/engines/postgres/quote.ts';
 import type { ProgramCommand } from '../../base/system/run-program.ts';
-import type { ServerAccess } from './connection-url.ts';
+import { connectSeconds, type ServerAccess } from './connection-url.ts';
 
 interface EngineDirectories {
   readonly mysqlDirectory?: string;
@@ -51,11 +51,19 @@ async function runPostgresProgram(
   clientArguments: readonly string[],
 ): Promise<number> {
   const postgres = await findPostgres(directory === undefined ? {} : { directory });
-  const { hostaddr, port, user, password, database = 'postgres', authority } = access;
+  const { user, password, database = 'postgres', authority, others = [] } = access;
+  const hosts = [access, ...others].map(({ hostaddr }) => hostaddr).join(',');
+  const ports = [access, ...others].map(({ port }) => port).join(',');
   const verified = authority !== undefined && { PGSSLMODE: 'verify-full', PGSSLROOTCERT: authority };
-  const server = ['-h', hostaddr, '-p', String(port), '-U', user, '-d', databaseArgument(database)];
+  const server = ['-h', hosts, '-p', ports, '-U', user, '-d', databaseArgument(database)];
   const command = postgres.command(name, [...server, ...clientArguments]);
-  return runInForeground(command, { ...process.env, ...environment, PGPASSWORD: password, ...verified });
+  return runInForeground(command, {
+    ...(others.length > 0 && { PGCONNECT_TIMEOUT: connectSeconds }),
+    ...process.env,
+    ...environment,
+    PGPASSWORD: password,
+    ...verified,
+  });
 }
 
 async function runMysql(

@@ -113,6 +113,8 @@ export interface ManagerGroup {
   remove(peer: ManagerPeer, signal: AbortSignal): Promise<void>;
   /** Ends this manager's term, including the calling job; the next leader resumes the job. */
   handOver(to: ManagerPeer): Promise<void>;
+  /** Lets another manager give up the lead of etcd, so that no election is needed when its machine goes down. */
+  relieve(peer: ManagerPeer): Promise<void>;
   readonly authority: ManagersAuthority;
 }
 

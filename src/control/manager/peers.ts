@@ -250,6 +250,10 @@ export class Peers implements OtherManagers, ManagerGroup {
     this.#leaderLease.giveUp('another manager was asked to lead');
   }
 
+  async relieve(peer: ManagerPeer): Promise<void> {
+    await this.#joined().channel.ask(channelOf(peer), 'move-etcd-away', {}, electionMs);
+  }
+
   /** Call it at the begin of a term: see `Membership.moveEtcdAway`. */
   async moveEtcdAway(): Promise<void> {
     await this.#membership().moveEtcdAway();
@@ -329,6 +333,7 @@ export class Peers implements OtherManagers, ManagerGroup {
               throw new KlusterError('metadata', 'this manager is still starting');
             return { result: await serveHost(await this.#host(), body) };
           },
+          'move-etcd-away': () => this.moveEtcdAway().then(() => ({})),
         },
       },
       state,

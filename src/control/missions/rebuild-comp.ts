@@ -24,6 +24,7 @@ import {
 } from './clusters/remake-compute-node.ts';
 import { namedComp } from './clusters/update-compute-nodes.ts';
 import { restartRetry } from './nodes/instances.ts';
+import { drainAndRestart } from './restarts/drain-compute-node.ts';
 import { besideSwitchovers } from './shared-locks.ts';
 
 const RebuildParas = Type.Object({
@@ -133,8 +134,11 @@ function planOf({ clusterId: cluster, comp, settings }: RebuildPrepared): Group<
       deadlineMs: definitionsDeadlineMs,
       async run(context) {
         const node = await requireComputeNode(context, computeNodeId(comp.id));
+        const remaking = { settings, key: `rebuild-${String(context.jobId)}` };
         await whileWithdrawn(context, node, async () => {
-          await remakeComputeNode(context, node, { settings, key: `rebuild-${String(context.jobId)}` });
+          await drainAndRestart(context, { ...node, nodeId: node.id }, () =>
+            remakeComputeNode(context, node, remaking),
+          );
           await awaitServing(context, node.id, { isWithdrawn: true });
         });
         await checkComputeNode(context.services.catalog, node.id, context.signal);

@@ -159,6 +159,13 @@ it('a node that stops ends each session between two transactions, and drivers ta
   expect([await health(pooler), await health(second)]).toEqual([503, 200]);
   await expect(connect(first)).rejects.toMatchObject({ code: '57P03' });
   expect(await chosenBy(direct)).toBe(colonAddress(second));
+  const viaConnect = await kluster(installation.home.directory, ['connect', '--', '-Xqc', 'SELECT']);
+  expect(viaConnect.exitCode).toBe(0);
+  expect(
+    await installation.client.runStatement(Number(id), { statement: 'SELECT inet_server_port()' }),
+  ).toMatchObject({
+    rows: [[String(second.port)]],
+  });
 
   await keeper.query('COMMIT');
   await Promise.all([...waiting, endPipeline("INSERT INTO notes VALUES ('pipeline 2')")]);
@@ -243,6 +250,21 @@ it('a node that hangs fails its health check', async () => {
   await expect.poll(() => health(first), patience).toBe(200);
 });
 
+it('a node that is made anew lets a transaction end', async () => {
+  const session = await open(second);
+  await session.query("BEGIN; INSERT INTO notes VALUES ('rebuilt')");
+  const { comps } = await installation.client.cluster(id);
+  const job = await installation.submit('rebuild_comp', {
+    cluster_id: id,
+    comp_id: String(comps[1]?.comp_id),
+  });
+  await expect.poll(() => health(second), patience).toBe(503);
+  await session.query('COMMIT');
+  expect(await installation.ended(job)).toMatchObject({ status: 'done', notes: [] });
+  expect(await column("SELECT what FROM notes WHERE what = 'rebuilt'")).toEqual(['rebuilt']);
+  await expect.poll(() => health(second), patience).toBe(200);
+});
+
 let lastId = 0;
 
 /** Writers that repeat a write only if they got no session, or were dismissed. Any other error ends them. */
@@ -309,18 +331,17 @@ it('busy writers behind the HAProxy of the manual lose nothing and write nothing
   await control(first, 'start');
   expect(await writers.stop()).toEqual([]);
   expect(await column('SELECT count(*)::int FROM writes')).toEqual([lastId]);
-  expect(haproxy.log()).toMatch(/comp2 is DOWN, reason: Layer7 wrong status, code: 503/);
+  expect(haproxy.log()).toMatch(/comp2 enters drain state/);
 });
 
 it('HAProxy passes clients on while no agent runs, and while a node is deleted', async () => {
   const writers = startWriters(haproxy);
   await writers.progress();
-  const seen = haproxy.log().length;
   for (const { hostaddr } of installation.machines) await installation.stopAgent(hostaddr);
-  await expect.poll(() => haproxy.log().slice(seen), patience).toContain('Running on backup');
+  await expect(health(first)).rejects.toThrow();
+  await writers.progress();
   await (await open(haproxy)).query('SELECT count(*) FROM writes');
   for (const { hostaddr } of installation.machines) await installation.startAgent(hostaddr);
-  await expect.poll(() => haproxy.log().slice(seen), patience).toMatch(/comp2 is UP/);
   await expect
     .poll(async () => (await installation.client.status()).machines.map(({ status }) => status), patience)
     .not.toContain('offline');

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ComputeNode, StorageNode } from '../../../src/base/core/model.ts';
+import { alterSystem } from '../../../src/base/engines/postgres/settings.ts';
 import { readShardIdentity } from '../../../src/base/engines/postgres/shards.ts';
 import { numberOf, textOf } from '../../../src/base/engines/sql.ts';
 import { CatalogProbe, eventually, type ProbedShard } from '../../support/catalog/catalog-probe.ts';
@@ -43,6 +44,11 @@ async function reads({ name }: ProbedShard): Promise<boolean> {
     'compute_superuser',
   );
   return identity?.shardName === name;
+}
+
+async function health(): Promise<number> {
+  const { hostaddr, port } = await comp();
+  return (await fetch(`http://${hostaddr}:${String(port + 2)}/health`)).status;
 }
 
 const becomes = (status: ComputeNode['status']): Promise<void> =>
@@ -105,8 +111,14 @@ describe('a compute node that runs but cannot read a shard', { timeout: 180_000 
   it('is inactive until it can, also after topology changes and restarts', async () => {
     const { primary, ...second } = await shard(1);
     expect((await comp()).status).toBe('active');
+    await probe.onCompute(
+      await comp(),
+      (session) => alterSystem(session, 'work_mem', '7MB'),
+      'compute_superuser',
+    );
     await computeAccount(primary, 'LOCK');
     await becomes('inactive');
+    await expect.poll(health, { timeout: 60_000 }).toBe(503);
     await changeTopology();
     expect((await comp()).status).toBe('inactive');
     const restarted = await control(await comp(), 'restart');
@@ -115,6 +127,7 @@ describe('a compute node that runs but cannot read a shard', { timeout: 180_000 
     expect((await comp()).status).toBe('inactive');
     await computeAccount(primary, 'UNLOCK');
     await becomes('active');
+    await expect.poll(health, { timeout: 5000 }).toBe(200);
     expect(await reads({ primary, ...second })).toBe(true);
   });
 
@@ -128,6 +141,15 @@ describe('a compute node that runs but cannot read a shard', { timeout: 180_000 
     await eventually(async () => expect(await reads({ primary, ...second })).toBe(true));
     expect((await comp()).status).toBe('active');
   });
+});
+
+it('a new compute node gets the variables of the last one, which does not answer', async () => {
+  await control(await comp(), 'stop');
+  await installation.done('add_comps', { cluster_id: String(id), comps: '1' });
+  const added = (await probe.cluster(id)).comps[1] ?? expect.fail('no new compute node');
+  expect(await probe.onCompute(added, (session) => session.query('SHOW work_mem'))).toEqual([
+    { work_mem: '7MB' },
+  ]);
 });
 
 describe('a machine without its agent', () => {

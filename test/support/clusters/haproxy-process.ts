@@ -25,7 +25,7 @@ async function configurationFor(at: HostPort, nodes: readonly HostPort[]): Promi
     nodes.map((node, index) =>
       model
         .replace('comp1', `comp${String(index + 1)}`)
-        .replace(/check port \d+/, `check port ${String(node.port + exporterPortOffset.computer)}`)
+        .replace(/agent-port \d+/, `agent-port ${String(node.port + exporterPortOffset.computer)}`)
         .replace('10.0.0.1:47001', colonAddress(node)),
     );
   return text

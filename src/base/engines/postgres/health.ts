@@ -4,8 +4,8 @@ import { numberOf, textOf, type SqlSession } from '../sql.ts';
 export const healthSessionName = 'kluster health';
 
 /**
- * An expression for the state of a compute node: `serving`, `draining`, `drained`, `behind`, `failed` or `closed`
- * (compute/src/drain.h). Earlier libraries only tell whether they follow the DDL log.
+ * An expression for the state of a compute node: `serving`, `draining`, `drained`, `behind`, `cut_off`, `failed` or
+ * `closed` (compute/src/drain.h). Earlier libraries only tell whether they follow the DDL log.
  */
 export const healthExpression = `coalesce(current_setting('kluster.health', true),
   (SELECT CASE WHEN following THEN 'serving' ELSE 'behind' END FROM kluster.ddl_position()))`;
@@ -35,4 +35,12 @@ export async function orderDrain(session: SqlSession, stage: 'announce' | 'dismi
     [stage],
   );
   return rows.length > 0;
+}
+
+/** Lets the health check fail for some time, or succeed again. Earlier libraries are left alone. */
+export async function tellReachedShards(session: SqlSession, reached: 'all' | 'not_all'): Promise<void> {
+  await session.rows(
+    `SELECT set_config('kluster.reached_shards', $1, false) WHERE current_setting('kluster.reached_shards', true) IS NOT NULL`,
+    [reached],
+  );
 }

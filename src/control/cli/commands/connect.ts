@@ -15,7 +15,7 @@ export function addConnectCommand(program: Command, context: CliContext): void {
   addServerOptions(command).action(async (clientArguments: readonly string[]) => {
     const options = command.optsWithGlobals<GlobalOptions & ServerChoice>();
     const home = homeOf(context, options);
-    const access = await serverAccess(home, options, context.interrupted);
+    const access = await serverAccess(home, { ...options, withFallback: true }, context.interrupted);
     const exitCode = await runSqlClient(access, clientArguments, (await readHomeConfig(home)) ?? {});
     if (exitCode !== 0) throw new CommandExit(exitCode);
   });

@@ -2,6 +2,7 @@ import type { Catalog } from '../../catalog/catalog.ts';
 import type { WantedTopology } from '../../catalog/topology.ts';
 import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import type { ComputeNodeId } from '../../../base/core/ids.ts';
+import { tellReachedShards } from '../../../base/engines/postgres/health.ts';
 import { readShardIdentity } from '../../../base/engines/postgres/shards.ts';
 import type { TopologyShard } from '../../../base/engines/postgres/topology.ts';
 import { numberOf, type SqlSession } from '../../../base/engines/sql.ts';
@@ -10,6 +11,12 @@ import { pushTopologyIn, topologyToSend } from './push-topology.ts';
 import { ownFailures, type ShardTrials } from './try-shards.ts';
 
 const timeouts = { connectTimeoutMs: 2000, statementTimeoutMs: 5000 };
+
+interface CheckOptions {
+  readonly isRoutine?: boolean;
+  /** Uses the first session of the check, because each login costs a process. */
+  readonly inFirstSession?: (session: SqlSession) => Promise<void>;
+}
 
 /**
  * Makes an inactive compute node active, after checks: it must know the newest topology, and must read every
@@ -21,14 +28,26 @@ export async function checkComputeNode(
   catalog: Catalog,
   id: ComputeNodeId,
   signal: AbortSignal,
-  { isRoutine = false } = {},
+  { isRoutine = false, inFirstSession }: CheckOptions = {},
 ): Promise<void> {
   const { database, topologies } = catalog;
   const wanted = await topologyToSend(catalog, id, signal, isRoutine);
   if (wanted === null) return;
-  const failures = await ownFailures(wanted.topology.shards, trialsOf(catalog, wanted, signal));
+  const failures = await ownFailures(
+    wanted.topology.shards,
+    trialsOf(catalog, wanted, signal, inFirstSession),
+  );
   signal.throwIfAborted();
   const own = failures.map(({ shard, reason }) => `${shard.name}: ${reason}`);
+  if (wanted.status === 'inactive') {
+    const reached = own.length === 0 ? 'all' : 'not_all';
+    await wanted.access.postgres(
+      wanted.at,
+      signal,
+      (session) => tellReachedShards(session, reached),
+      timeouts,
+    );
+  }
   if (own.length > 0) {
     throw new KlusterError('engine_sql', `${wanted.topology.comp_name} cannot read ${own.join('; ')}`);
   }
@@ -37,7 +56,12 @@ export async function checkComputeNode(
 }
 
 /** Sends the topology first. The sessions are new ones, so that they prove the logins too. */
-function trialsOf(catalog: Catalog, wanted: WantedTopology, signal: AbortSignal): ShardTrials<TopologyShard> {
+function trialsOf(
+  catalog: Catalog,
+  wanted: WantedTopology,
+  signal: AbortSignal,
+  inFirstSession: CheckOptions['inFirstSession'],
+): ShardTrials<TopologyShard> {
   const { topology, at, access } = wanted;
   let pushed: Promise<void> | undefined;
   return {
@@ -46,7 +70,9 @@ function trialsOf(catalog: Catalog, wanted: WantedTopology, signal: AbortSignal)
         at,
         signal,
         async (session) => {
-          await (pushed ??= pushTopologyIn(session, catalog, wanted, signal));
+          await (pushed ??= pushTopologyIn(session, catalog, wanted, signal).then(() =>
+            inFirstSession?.(session),
+          ));
           await work((shard) => whyUnreadable(session, topology.cluster_name, shard));
         },
         timeouts,

@@ -1,10 +1,13 @@
 import type { Catalog } from '../../catalog/catalog.ts';
+import { keepVariables, withoutSecrets } from '../../catalog/nodes/compute-variables.ts';
 import type { TopologyState } from '../../catalog/topology.ts';
 import { withDeadline } from '../../../base/core/abort.ts';
 import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import type { ComputeNodeId } from '../../../base/core/ids.ts';
 import { colonAddress, type HostPort } from '../../../base/core/model.ts';
 import { doubledDelayMs } from '../../../base/core/timing.ts';
+import { alteredSettings } from '../../../base/engines/postgres/settings.ts';
+import type { SqlSession } from '../../../base/engines/sql.ts';
 import { EngineSqlError } from '../../../base/engines/sql-error.ts';
 import { isStaleEpoch } from '../../jobs/environment.ts';
 import { AddressBook } from './address-book.ts';
@@ -45,6 +48,8 @@ interface Watched {
   failures: number;
   /** Failed checks in a row that were the compute node's own fault. */
   faults: number;
+  /** What this leader has written to the catalog, as JSON. */
+  variables?: string;
 }
 
 /**
@@ -176,7 +181,10 @@ export class ComputeWatch {
     const { comp } = watched;
     try {
       await withDeadline(proofDeadlineMs, signal, (bounded) =>
-        checkComputeNode(catalog, id, bounded, { isRoutine: true }),
+        checkComputeNode(catalog, id, bounded, {
+          isRoutine: true,
+          inFirstSession: (session) => this.#keepVariables(watched, session, bounded),
+        }),
       );
     } catch (error) {
       if (signal.aborted || isStaleEpoch(error)) throw error;
@@ -186,6 +194,18 @@ export class ComputeWatch {
       logger.info({ comp: comp.name, cluster: comp.clusterId }, 'compute node is active again');
     watched.faults = 0;
     return spread(comp.status === 'active' ? proofIntervalMs(this.#comps.size) : doubtIntervalMs);
+  }
+
+  /** A cluster that loses all its compute nodes would otherwise get the default values. */
+  async #keepVariables(watched: Watched, session: SqlSession, signal: AbortSignal): Promise<void> {
+    const variables = withoutSecrets(await alteredSettings(session));
+    const text = JSON.stringify(variables);
+    if (text === watched.variables) return;
+    await this.#options.catalog.database.write(
+      (sql) => keepVariables(sql, watched.comp.id, variables),
+      signal,
+    );
+    watched.variables = text;
   }
 
   async #notProved(watched: Watched, error: unknown, signal: AbortSignal): Promise<NextCheck> {

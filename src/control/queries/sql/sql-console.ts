@@ -52,8 +52,7 @@ export class SqlConsole {
         'transaction_over',
         `${String(mostTransactions)} transactions are open already: end one of them first`,
       );
-    const address = await this.#address(statement, signal);
-    const session = await ConsoleSession.open(address, { isWriting: write, idleSeconds }, signal);
+    const session = await this.#openSession(statement, signal);
     if (write) return this.#runIn(randomUUID(), { session, cluster, caller, timer: null }, statement, signal);
     try {
       return { ...(await session.run(statement, signal)), transaction: null };
@@ -127,19 +126,37 @@ export class SqlConsole {
     return { id, ends_at: new Date(Date.now() + idleSeconds * 1000).toISOString() };
   }
 
-  async #address(
+  /** The catalog does not show that a node drains, or has just failed. */
+  async #openSession(statement: ConsoleStatement, signal: AbortSignal): Promise<ConsoleSession> {
+    const { cluster, write = false } = statement;
+    let failure: unknown = new KlusterError(
+      'engine_sql',
+      `cluster ${String(cluster)} has no compute node that serves`,
+    );
+    for (const address of await this.#addresses(statement, signal)) {
+      try {
+        return await ConsoleSession.open(address, { isWriting: write, idleSeconds }, signal);
+      } catch (error) {
+        signal.throwIfAborted();
+        failure = error;
+      }
+    }
+    throw failure;
+  }
+
+  #addresses(
     { cluster, database = 'postgres' }: ConsoleStatement,
     signal: AbortSignal,
-  ): Promise<SqlAddress> {
+  ): Promise<readonly SqlAddress[]> {
     const { catalog } = this.#services;
     const id = clusterId(cluster);
     return catalog.database.read(async (sql) => {
       const comps = await catalog.computeNodes.list(sql, { clusterId: id });
-      const comp = comps.find(({ status }) => status === 'active');
       const account = await catalog.credentials.find(sql, clusterScope(id), 'application');
-      if (comp === undefined || account === undefined)
-        throw new KlusterError('engine_sql', `cluster ${String(cluster)} has no compute node that serves`);
-      return { hostaddr: comp.hostaddr, port: comp.port, database, ...account };
+      if (account === undefined) return [];
+      return comps
+        .filter(({ status }) => status === 'active')
+        .map(({ hostaddr, port }) => ({ hostaddr, port, database, ...account }));
     }, signal);
   }
 }

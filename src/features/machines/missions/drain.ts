@@ -139,7 +139,9 @@ function drainSteps(paras: Paras, prepared: Prepared): readonly PlanNode<Service
   };
   return [
     markStep(paras, prepared),
-    ...(prepared.handsOver ? [leaveStep(address, (manager) => manager.hostaddr === address)] : []),
+    ...(prepared.handsOver
+      ? [leaveStep(address, (manager) => manager.hostaddr === address), goingOn(relieveStep(address))]
+      : []),
     ...oneByOne('hand over the primaries', prepared.moves, (move) => tried(moveStep(move, 'anywhere'))),
     ...inLanes(prepared.compute, {
       key: 'compute',
@@ -197,6 +199,20 @@ function markStep(paras: Paras, prepared: Prepared): Step<Services> {
         failed === undefined ? prepared.former : { ...absenceOf(paras, prepared, 'drained'), quietUntil: 0 };
       await services.catalog.database.write((sql) => writeAbsence(sql, address, left), signal);
       if (failed !== undefined) throw failed.reason;
+    },
+  };
+}
+
+function relieveStep(address: string): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'consensus',
+    title: `move the leader of etcd away from ${address}`,
+    deadlineMs: 60_000,
+    async run({ services: { managers } }) {
+      for (const member of await managers.members())
+        if (member.hostaddr === address && (await managers.isReady(member))) await managers.relieve(member);
+      return null;
     },
   };
 }

@@ -1,9 +1,11 @@
 import { clusterId } from '../../../../base/core/ids.ts';
-import { isInUse } from '../../../../base/core/model.ts';
+import { isInUse, type ComputeNode } from '../../../../base/core/model.ts';
 import { alteredSettings } from '../../../../base/engines/postgres/settings.ts';
+import { readKeptVariables } from '../../../catalog/nodes/compute-variables.ts';
 import type { Step } from '../../../jobs/plan.ts';
 import { isAway, type Services } from '../../../jobs/services.ts';
 import { giveSettings } from '../../clusters/give-settings.ts';
+import type { Context } from '../../clusters/orders.ts';
 import { answerOf } from '../../nodes/held-by-others.ts';
 import { restartRetry } from '../../nodes/instances.ts';
 import type { AddCompsPrepared } from '../prepared.ts';
@@ -20,7 +22,6 @@ export function copyVariables(prepared: AddCompsPrepared): Step<Services> {
       const { services, signal } = context;
       const { catalog, liveness } = services;
       const cluster = clusterId(prepared.clusterId);
-      const access = await catalog.nodeAccess(cluster, signal);
       const all = await catalog.database.read(
         (sql) => catalog.computeNodes.list(sql, { clusterId: cluster }),
         signal,
@@ -31,22 +32,45 @@ export function copyVariables(prepared: AddCompsPrepared): Step<Services> {
       const models = all
         .filter(isInUse)
         .toSorted((one, other) => Number(isAway(liveness, one)) - Number(isAway(liveness, other)));
-      for (const model of models) {
-        const settings = await answerOf(signal, () => access.postgres(model, signal, alteredSettings));
-        if (settings === null) continue;
-        for (const node of fresh)
-          await giveSettings(
-            context,
-            node,
-            settings,
-            (name) => `${node.name} refuses the variable ${name} of ${model.name}`,
-          );
-        return null;
-      }
-      await context.note(
-        'no other compute node answers, so the new ones have the default variables: set yours again',
-      );
+      const settings = await settingsOf(context, models);
+      for (const node of fresh)
+        await giveSettings(
+          context,
+          node,
+          settings,
+          (name) => `${node.name} refuses the variable ${name} of the other compute nodes`,
+        );
       return null;
     },
   };
+}
+
+/** Those of the first node that answers, or else what the leader has last seen. */
+async function settingsOf(
+  context: Context,
+  models: readonly ComputeNode[],
+): Promise<ReadonlyMap<string, string>> {
+  const {
+    services: { catalog },
+    signal,
+  } = context;
+  for (const model of models) {
+    const access = await catalog.nodeAccess(model.clusterId, signal);
+    const settings = await answerOf(signal, () => access.postgres(model, signal, alteredSettings));
+    if (settings !== null) return settings;
+  }
+  for (const model of models) {
+    const kept = await catalog.database.read((sql) => readKeptVariables(sql, model.id), signal);
+    if (kept === undefined) continue;
+    const secret = kept.flatMap(([name, value]) => (value === null ? [name] : []));
+    if (secret.length > 0)
+      await context.note(
+        `no other compute node answers: set these variables again, which may hold secrets: ${secret.join(', ')}`,
+      );
+    return new Map(kept.flatMap(([name, value]) => (value === null ? [] : [[name, value] as const])));
+  }
+  await context.note(
+    'no other compute node answers, so the new ones have the default variables: set yours again',
+  );
+  return new Map();
 }

@@ -18,6 +18,7 @@ import { Room, type Need } from './room.ts';
 const askedAtOnce = 16;
 /** Fewer managers do not survive the loss of one. */
 const enoughManagers = 3;
+const enoughNodes = 3;
 
 type Peer = Pick<StorageNode, 'hostaddr' | 'status'>;
 
@@ -65,7 +66,7 @@ export async function surveyReplacement(
           `${server.name}: its successor on ${made[0].hostaddr} does not work; start or delete it`,
         );
     } catch (error) {
-      missing.push(`${server.name}: ${reasonOf(error, signal)}`);
+      missing.push(`${server.name}: ${reasonOf(error, signal)}${orDelete(scope, one)}`);
     }
   }
   missing.push(...(await keptChanges(scope, fleet, wish.hostaddr)));
@@ -76,6 +77,14 @@ export async function surveyReplacement(
 
 const works = ({ services }: Scope, server: Peer): boolean =>
   server.status === 'active' && !isAway(services.liveness, server);
+
+/** The catalog cannot tell a successor that was made by hand from a node that is wanted besides. */
+function orDelete(scope: Scope, { server, peers }: Leaving): string {
+  const working = peers.filter((peer) => works(scope, peer)).length;
+  if (server.kind !== 'storage' || working < enoughNodes) return '';
+  const { clusterId: cluster, hostaddr, port } = server;
+  return ` (if its ${String(working)} other nodes are enough: kluster delete-node --cluster-id ${String(cluster)} --hostaddr ${hostaddr} --port ${String(port)})`;
+}
 
 function reasonOf(error: unknown, signal: AbortSignal): string {
   signal.throwIfAborted();
