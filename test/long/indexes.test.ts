@@ -143,7 +143,7 @@ test('the doctor repairs what a program has changed on the shard', async () => {
   await session.query("UPDATE item SET code = '1' WHERE md5(code) = md5('direct')");
 });
 
-test('they work after a move of files, a move back, and a move of rows', async () => {
+test('they work after a move of rows, a move back, and a move of files', async () => {
   // Only a table of some size is moved as files. A column that was added in place makes the move rebuild it first.
   await session.query("ALTER TABLE item ADD ballast text; UPDATE item SET ballast = repeat('x', 2000)");
   await session.query('CREATE TABLE small (id int PRIMARY KEY, code text)');
@@ -160,12 +160,15 @@ test('they work after a move of files, a move back, and a move of rows', async (
   };
   await cluster.whileWriting('item', async () => {
     const moved = await move('item');
-    expect(JSON.stringify(moved.attachment)).toContain('physical');
+    expect(JSON.stringify(moved.attachment)).toContain('cannot import the files of GIN indexes');
     await expectRightEntries(session);
     await job('move_back', { move_id: moved.job_id });
   });
   await session.query("INSERT INTO item VALUES (4000, '4000') ON CONFLICT DO NOTHING");
   await expectWorking('item');
+  await session.query('DROP INDEX item_array_idx');
+  expect(JSON.stringify((await move('item')).attachment)).toContain('physical');
+  await expectRightEntries(session);
   await move('small');
   await expectWorking('small');
 });

@@ -230,6 +230,7 @@ async function build(place: SmallClusterPlace, cleanups: Cleanup[]): Promise<Sma
       add: notHere,
       remove: notHere,
       handOver: notHere,
+      relieve: notHere,
       authority: { identities: notHere, finish: notHere, prepare: notHere, keep: notHere, adopt: notHere },
     },
   };

@@ -4,6 +4,7 @@ import { atTable } from './at-table.ts';
 import { quoteIdentifier, quoteTable } from './session/quote.ts';
 import { runShownDefinition } from './shown-definition.ts';
 import { oldTablesDatabase, type TableName } from './user-tables.ts';
+import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { stalledMs } from '../../core/progress.ts';
 
 /**
@@ -15,6 +16,8 @@ import { stalledMs } from '../../core/progress.ts';
 const lockSeconds = 5;
 /** ER_TABLESPACE_DISCARDED: the table was created without files, which will be imported. */
 const discarded = 1814;
+/** ER_INNODB_INDEX_CORRUPT, which is only a warning in an import. */
+const corruptIndex = 1817;
 
 /** Servers of one series with the same page size can read each other's files (MySQL manual, "Importing InnoDB Tables"). */
 export async function readFileFormat(session: SqlSession): Promise<string> {
@@ -41,6 +44,24 @@ export async function withFormerColumns<Table extends TableName>(
   );
   const names = new Set(rows.map((row) => textOf(row, 'name')));
   return tables.filter(({ database, table }) => names.has(`${database}/${table}`));
+}
+
+/**
+ * An import expects one entry for each row in every index that has deleted entries, and marks the index as corrupt otherwise
+ * (row0import.cc). A multi-valued index has more.
+ */
+export async function hasMultiValuedIndex(
+  session: SqlSession,
+  tables: readonly TableName[],
+): Promise<boolean> {
+  for (const { database, table } of tables) {
+    const rows = await session.rows(
+      `SELECT 1 FROM information_schema.STATISTICS WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? AND EXPRESSION LIKE '% array)' LIMIT 1`,
+      [database, table],
+    );
+    if (rows.length > 0) return true;
+  }
+  return false;
 }
 
 /** The table can be read and written meanwhile. */
@@ -214,6 +235,14 @@ export async function importTable(session: SqlSession, table: TableName): Promis
   } catch (error) {
     if (!(error instanceof EngineSqlError) || error.errno !== discarded) throw error;
     await session.query(`ALTER TABLE ${quoteTable(table)} IMPORT TABLESPACE`, { timeoutMs: stalledMs });
+    const damage = (await session.query('SHOW WARNINGS')).find(
+      (row) => numberOf(row, 'Code') === corruptIndex,
+    );
+    if (damage !== undefined)
+      throw new KlusterError(
+        'moved_rows_differ',
+        `MySQL has imported a damaged index: ${textOf(damage, 'Message')}`,
+      );
   }
 }
 

@@ -13,7 +13,7 @@ import { ownFailures, type ShardTrials } from './try-shards.ts';
 const timeouts = { connectTimeoutMs: 2000, statementTimeoutMs: 5000 };
 
 interface CheckOptions {
-  readonly isRoutine?: boolean;
+  readonly isRoutine?: boolean | undefined;
   /** Uses the first session of the check, because each login costs a process. */
   readonly inFirstSession?: (session: SqlSession) => Promise<void>;
 }

@@ -29,9 +29,10 @@ export function copyVariables(prepared: AddCompsPrepared): Step<Services> {
       const fresh = all.filter((comp) =>
         prepared.comps.some(({ instanceId }) => instanceId === comp.instanceId),
       );
+      const isDoubtful = (comp: ComputeNode): number => Number(!isInUse(comp) || isAway(liveness, comp));
       const models = all
-        .filter(isInUse)
-        .toSorted((one, other) => Number(isAway(liveness, one)) - Number(isAway(liveness, other)));
+        .filter((comp) => !fresh.includes(comp))
+        .toSorted((one, other) => isDoubtful(one) - isDoubtful(other));
       const settings = await settingsOf(context, models);
       for (const node of fresh)
         await giveSettings(

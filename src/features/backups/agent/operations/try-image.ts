@@ -105,9 +105,10 @@ async function checkTables(
     const rows = await session.query(`CHECK TABLE ${some.map(quoteTable).join(', ')}`, {
       timeoutMs: stalledMs,
     });
-    const errors = rows.filter((row) => textOf(row, 'Msg_type') === 'error');
-    for (const [name, own] of groupBy(errors, (row) => textOf(row, 'Table')))
-      broken.push(`${name}: ${own.map((row) => textOf(row, 'Msg_text')).join(', ')}`);
+    // The warnings before an error name the index.
+    for (const [name, own] of groupBy(rows, (row) => textOf(row, 'Table')))
+      if (own.some((row) => textOf(row, 'Msg_type') === 'error'))
+        broken.push(`${name}: ${own.map((row) => textOf(row, 'Msg_text')).join(', ')}`);
   }
   if (broken.length === 0) return tables.length;
   throw new KlusterError('backup_damaged', `restored tables are damaged: ${broken.join('; ')}`);

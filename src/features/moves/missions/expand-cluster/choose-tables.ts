@@ -1,7 +1,7 @@
 import { violationsError } from '../../../../base/core/errors/kluster-error.ts';
 import { shardId, type ClusterId } from '../../../../base/core/ids.ts';
 import { isInUse } from '../../../../base/core/model.ts';
-import { exists, readFileFormat } from '../../../../base/engines/mysql/table-copies.ts';
+import { hasMultiValuedIndex, exists, readFileFormat } from '../../../../base/engines/mysql/table-copies.ts';
 import { readTableUse, type TableUse } from '../../../../base/engines/mysql/table-use.ts';
 import { readShardedTables, type ShardedTable } from '../../../../base/engines/postgres/sharded-tables.ts';
 import type { ExpandPrepared, MovingTable } from '../../../../control/catalog/moves/move-plan.ts';
@@ -53,7 +53,12 @@ export async function chooseTables(
     source: source.shard.id,
     target: target.shard.id,
     tables,
-    way: wayOf(source, tables, await isPaired({ services, signal }, source.cluster.id)),
+    way: wayOf(source, tables, {
+      hasStandby: await isPaired({ services, signal }, source.cluster.id),
+      hasGinIndex: await source.access.mysql(source.primary, signal, (session) =>
+        hasMultiValuedIndex(session, tables),
+      ),
+    }),
     dropOld: paras.drop_old_table ?? false,
     reverseSeconds: paras.reverse_window ?? defaultReverseSeconds,
     cutover: paras.cutover ?? 'automatic',

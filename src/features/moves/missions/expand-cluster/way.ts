@@ -16,7 +16,7 @@ export const isSmall = (tables: readonly MovingTable[]): boolean => bytesOf(tabl
 export function wayOf(
   { nodes }: Pick<ShardNow, 'nodes'>,
   tables: readonly MovingTable[],
-  hasStandby = false,
+  { hasStandby, hasGinIndex }: { readonly hasStandby: boolean; readonly hasGinIndex: boolean },
 ): Way {
   if (isSmall(tables))
     return { kind: 'logical', reason: 'rows are copied, because this is faster for small tables' };
@@ -24,6 +24,11 @@ export function wayOf(
     return {
       kind: 'logical',
       reason: 'rows are copied, because the standby cluster would not get the files',
+    };
+  if (hasGinIndex)
+    return {
+      kind: 'logical',
+      reason: 'rows are copied, because MySQL cannot import the files of GIN indexes',
     };
   if (nodes.filter(isInUse).length < 2)
     return {
