@@ -143,22 +143,27 @@ test('the doctor repairs what a program has changed on the shard', async () => {
   await session.query("UPDATE item SET code = '1' WHERE md5(code) = md5('direct')");
 });
 
-test('they work after a move of rows, a move back, and a move of files', async () => {
+test('they work after a move of files, a move of rows, and a move back', async () => {
   // Only a table of some size is moved as files. A column that was added in place makes the move rebuild it first.
   await session.query("ALTER TABLE item ADD ballast text; UPDATE item SET ballast = repeat('x', 2000)");
   await session.query('CREATE TABLE small (id int PRIMARY KEY, code text)');
   await session.query(`${indexes('small')}; INSERT INTO small SELECT id, code FROM item WHERE id > 3000`);
   await job('manual_backup_cluster');
-  const move = async (table: string) => {
+  const move = async (table: string, dropsOld = '0') => {
     const from = await shardOf(table);
     const to = (await probe.cluster(cluster.id)).shards.find(({ id }) => id !== from)?.id ?? 0;
     return job('expand_cluster', {
       src_shard_id: from,
       dst_shard_id: to,
       table_list: [`postgres.public.${table}`],
+      drop_old_table: dropsOld,
     });
   };
+  await session.query('DROP INDEX item_array_idx');
   await cluster.whileWriting('item', async () => {
+    expect(JSON.stringify((await move('item', '1')).attachment)).toContain('physical');
+    await expectRightEntries(session);
+    await session.query("CREATE INDEX ON item USING gin ((ARRAY[code, 'all']))");
     const moved = await move('item');
     expect(JSON.stringify(moved.attachment)).toContain('cannot import the files of GIN indexes');
     await expectRightEntries(session);
@@ -166,9 +171,6 @@ test('they work after a move of rows, a move back, and a move of files', async (
   });
   await session.query("INSERT INTO item VALUES (4000, '4000') ON CONFLICT DO NOTHING");
   await expectWorking('item');
-  await session.query('DROP INDEX item_array_idx');
-  expect(JSON.stringify((await move('item')).attachment)).toContain('physical');
-  await expectRightEntries(session);
   await move('small');
   await expectWorking('small');
 });
