@@ -26,7 +26,11 @@ export const tableStages: readonly Stage[] = [
       'delete_shard',
     ],
     async run(tour) {
+      const variable = 'net_retry_count';
+      await tour.change('set_cluster_variable', { machine_type: 'storage', variable, value: '137' });
       await tour.change('add_shards', { shards: '1', nodes: '1' });
+      const { hostaddr, port } = (await tour.shard(2)).primary;
+      expect(await answerText(tour, 'get_variable', { hostaddr, port, variable })).toContain('"137"');
       const [from, to] = [(await tour.shard(0)).id, (await tour.shard(2)).id];
       const cluster = { cluster_id: tour.id };
       expect(

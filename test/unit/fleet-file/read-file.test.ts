@@ -193,6 +193,11 @@ test('every name and value that is written is read again', async () => {
 });
 
 describe('secrets', () => {
+  test('an unknown key is not repeated with the value that lacks its colon', async () => {
+    const { problems } = await read('clusters:\n  shop: { comps: 1, secret_key hunter22 }');
+    expect(problems).toEqual([expect.stringContaining('line 2: clusters.shop.secret_key… is unknown')]);
+  });
+
   test.each([
     'clusters:\n  shop: { computer_password: *hunter2 }',
     'clusters:\n  shop: { computer_password: "hunter2\\q" }',
@@ -284,8 +289,24 @@ describe('changes', () => {
     expect(shapeChanges(own, await wanted('', own))).toEqual([]);
   });
 
+  test('the limit of the compute nodes is asked for by its own key', async () => {
+    expect(shapeChanges(have, await wanted('comp_cpu_cores: 3', have))).toMatchObject([
+      { subject: 'comp_cpu_cores' },
+    ]);
+  });
+
+  test('a new shard loses the variables that it would get from the others, if the file lacks them', async () => {
+    const shards = [[nodeWith({ a: '1' })], [nodeWith({ a: '1' })]];
+    const changes = compareVariables(
+      await wanted('shards: 3', have),
+      { shards, comps: [], silences: [] },
+      { meaning: (_type, _name, value) => value, earlier: [] },
+    );
+    expect(changes.map(({ title }) => title)).toEqual(['reset a of the storage nodes']);
+  });
+
   test('a shorter retention is a removal, and a longer one does not wait for it', () => {
-    const changes = compareBackups({ days: 3, backups: 5 }, newClusterBackups, { getsShards: false });
+    const changes = compareBackups({ days: 3, backups: 5 }, newClusterBackups);
     expect(changes.map(({ paras, removes }) => [paras, removes])).toEqual([
       [{ days: 7, backups: 5 }, undefined],
       [{ days: 3, backups: 5 }, true],

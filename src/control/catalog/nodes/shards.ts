@@ -49,6 +49,12 @@ export class Shards {
        ON DUPLICATE KEY UPDATE id = LAST_INSERT_ID(id)`,
       [shard.clusterId, shard.name, shard.fullsyncLevel],
     );
+    // The earliest time of all shards counts, so the default of the column would move the daily backups.
+    await sql.execute(
+      `UPDATE shards JOIN (SELECT MIN(coldbackup_period) AS period FROM shards WHERE db_cluster_id = ? AND id <> ?) AS others
+          SET coldbackup_period = COALESCE(others.period, coldbackup_period) WHERE id = ?`,
+      [shard.clusterId, insertId, insertId],
+    );
     return shardId(insertId);
   }
 

@@ -35,7 +35,11 @@ export const addShards = (steps: AddShardsSteps): AnyMission<Services> =>
     async prepare(context, paras) {
       const { database, backups } = context.services.catalog;
       const known = await database.read((sql) => backups.list(sql, paras.cluster_id), context.signal);
-      return { ...(await prepareAddShards(context, paras)), hasBackup: known.length > 0 };
+      return {
+        ...(await prepareAddShards(context, paras)),
+        hasBackup: known.length > 0,
+        copiesVariables: true,
+      };
     },
     plan: (_, prepared) => addShardsPlan(prepared, steps),
     attachment: addShardsAttachment,

@@ -2,13 +2,14 @@ import { clusterId, instanceId, shardId } from '../../../base/core/ids.ts';
 import { parallel, pointOfNoReturn, serial, type Group, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { awaitStandbyCopies } from '../clusters/await-standby.ts';
-import { installShard } from '../clusters/replicate-shard.ts';
+import { installShardWith } from '../clusters/replicate-shard.ts';
 import { beginMirrors, copyMirrors, type MirrorOrder } from '../clusters/mirror-steps.ts';
 import type { ShardOrder } from '../clusters/orders.ts';
 import { reachShards } from '../clusters/reach-shard.ts';
 import { nodeSizing } from '../placing/sizing.ts';
 import { updateComputeNodes } from '../clusters/update-compute-nodes.ts';
 import { recordedShards, stepPaths, type AddShardsPrepared } from './prepared.ts';
+import { inheritVariables } from './steps/inherit-variables.ts';
 import { joinCluster } from './steps/join-cluster.ts';
 import { recordShards } from './steps/record-shards.ts';
 import { besideOthers, besideSwitchovers, repairsAndBackups } from '../shared-locks.ts';
@@ -42,8 +43,10 @@ export function addShardsPlan(prepared: AddShardsPrepared, { storeImages }: AddS
         step.run(context),
       ),
   });
+  const install = (order: ShardOrder): Group<Services> =>
+    installShardWith(order, prepared.copiesVariables === true ? [inheritVariables(order)] : []);
   return serial('add_shards', `add shards to ${prepared.clusterName}`, [
-    besideSwitchovers(parallel('install', 'install the shards', orders.map(installShard))),
+    besideSwitchovers(parallel('install', 'install the shards', orders.map(install))),
     parallel(
       'reach',
       'check that compute nodes reach the shards',

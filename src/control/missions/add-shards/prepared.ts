@@ -31,6 +31,8 @@ export const addShardsPrepared = Type.Object({
   hasBackup: Type.Optional(Type.Boolean()),
   /** Whether the cluster is in a pair. Absent in jobs of earlier versions. */
   hasStandby: Type.Optional(Type.Boolean()),
+  /** Absent in splits, and in jobs of earlier versions. */
+  copiesVariables: Type.Optional(Type.Boolean()),
 });
 
 export type AddShardsPrepared = Type.Static<typeof addShardsPrepared>;

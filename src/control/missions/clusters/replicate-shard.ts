@@ -46,7 +46,13 @@ export function testShard(order: ShardOrder): Step<Services> {
 }
 
 /** Starts all nodes of a shard in parallel, then starts the replication and checks it. */
-export function installShard(order: ShardOrder): Group<Services> {
+export const installShard = (order: ShardOrder): Group<Services> => installShardWith(order, []);
+
+/** @param preparations run when the nodes have started */
+export function installShardWith(
+  order: ShardOrder,
+  preparations: readonly Step<Services>[],
+): Group<Services> {
   const { name } = order;
   return serial(name, `install ${name}`, [
     parallel(
@@ -54,6 +60,7 @@ export function installShard(order: ShardOrder): Group<Services> {
       `start the nodes of ${name}`,
       order.nodes.map((place, index) => startStorageNode(order, place, index + 1)),
     ),
+    ...preparations,
     replicateShard(order),
     testShard(order),
   ]);

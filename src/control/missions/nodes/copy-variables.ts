@@ -20,7 +20,7 @@ export async function variablesOf(session: SqlSession): Promise<Record<string, s
 /** Sets the variables on a new node and restarts it if necessary. Can be repeated. */
 export async function copyVariables(
   context: StepContext<Services>,
-  now: ShardNow,
+  now: Pick<ShardNow, 'access'>,
   target: NodePlace,
   variables: Readonly<Record<string, string>>,
 ): Promise<void> {

@@ -12,6 +12,7 @@ import { outputOf } from '../attachment-parts.ts';
 import { childJob } from '../child-job.ts';
 import type { Context } from '../clusters/orders.ts';
 import { registeredCluster, stepPaths } from '../create-cluster/prepared.ts';
+import { lastingShards, passingServers } from './passing-servers.ts';
 import type { Scope } from './read-variables.ts';
 
 /** A job that brings a cluster nearer to a shape. It has no ids, because earlier changes may make what they identify. */
@@ -44,7 +45,7 @@ export async function parasOf(
     if (jobType === 'delete_comp')
       return { ...common, comp_id: spare(await catalog.computeNodes.list(sql, { clusterId: cluster }))?.id };
     if (place === undefined) return common;
-    const shard = (await catalog.shards.listFull(sql, cluster))[place];
+    const shard = (await lastingShards(catalog, sql, cluster, await passingServers(sql)))[place];
     if (shard === undefined)
       throw new KlusterError('shard_not_found', `cluster ${String(cluster)} has lost a shard meanwhile`);
     if (jobType !== 'delete_node') return { ...common, shard_id: shard.id };

@@ -146,8 +146,10 @@ function cpuChanges(have: ShapeSettings, wanted: ShapeSettings): readonly Change
       ...(mode && { comp_cpu_limit_mode: mode }),
     };
     const kept = limitOf(type, { ...own, ...wanted }, from);
+    const subject =
+      type === 'computer' && wanted.comp_cpu_cores !== undefined ? 'comp_cpu_cores' : 'cpu_cores';
     return [
-      ...limitChanges(type, from, kept),
+      ...limitChanges(type, from, kept).map((change) => ({ ...change, subject })),
       ...limitChanges(type, kept, limitOf(type, wanted, from)).map((change) => ({
         ...change,
         removes: true,

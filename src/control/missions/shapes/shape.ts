@@ -9,6 +9,7 @@ import type { WholeCluster } from '../clusters/whole-cluster.ts';
 import { defaultComputerUser } from '../create-cluster/context.ts';
 import { createClusterParas } from '../create-cluster/parameters.ts';
 import { resizeClusterParas } from '../resize-cluster/parameters.ts';
+import type { PassingServers } from './passing-servers.ts';
 
 const [create, resize] = [createClusterParas.properties, resizeClusterParas.properties];
 
@@ -70,13 +71,13 @@ export interface Reach {
   readonly shard?: number;
 }
 
-/** Also returns the shards that the shape describes: not one that a job is still adding. */
+/** Describes these shards, and returns them too. Passing nodes are not counted. */
 export async function readShape(
   catalog: Catalog,
   sql: Sql,
   { cluster, settings, comps }: WholeCluster,
+  { shards, passing: { isPassing } }: { readonly shards: readonly Shard[]; readonly passing: PassingServers },
 ): Promise<{ readonly shape: Shape; readonly shards: readonly Shard[] }> {
-  const shards = await catalog.shards.listFull(sql, cluster.id);
   const nodes = await catalog.storageNodes.list(sql, { clusterId: cluster.id });
   const application = await catalog.credentials.find(sql, clusterScope(cluster.id), 'application');
   const { extra_clients: _, ...kept } = settings;
@@ -88,11 +89,11 @@ export async function readShape(
         ...kept,
         ...Object.fromEntries(proxies),
         ha_mode: cluster.haMode,
-        comps: comps.length,
+        comps: comps.filter((comp) => !isPassing(comp)).length,
         computer_user: application?.user ?? defaultComputerUser,
       },
       shards: shards.map(({ id, degrade }) => ({
-        nodes: nodes.filter(({ shardId }) => shardId === id).length,
+        nodes: nodes.filter((node) => node.shardId === id && !isPassing(node)).length,
         conf_degrade_state: degrade.enabled && cluster.haMode === 'rbr' ? 'ON' : 'OFF',
         conf_degrade_time: degrade.afterSeconds,
       })),

@@ -82,9 +82,15 @@ export class Section {
           'a secret',
           'remove it from this file, and give it with the secrets (--secrets-file)',
         );
-      else this.report(key, 'unknown', rule);
+      else this.#problems.add(this.#placeOfUnknown(key), 'unknown', rule);
     }
     return this;
+  }
+
+  /** Without a colon and a blank between them, a key and its secret are one key. */
+  #placeOfUnknown(key: string): Place {
+    const { path } = this.placeOf(key.replace(/[\s:=].*/s, '…'));
+    return { line: this.placeOf(key).line, path };
   }
 
   /** The keys of a schema, read like the parameters of a job. Wrong ones are left out; undefined if one of them is required. */

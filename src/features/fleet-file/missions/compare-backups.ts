@@ -8,7 +8,7 @@ const defaultWindow = '01:00:00-02:00:00';
 
 export const newClusterBackups: BackupSettings = {
   storage: undefined,
-  windows: [defaultWindow],
+  window: defaultWindow,
   days: defaultRetention.days,
   backups: defaultRetention.images,
   encrypt: false,
@@ -25,11 +25,7 @@ function retentionChanges(from: Retention, to: Retention): readonly Change[] {
 }
 
 /** The backup comes last, so that it has the other settings. */
-export function compareBackups(
-  wanted: FileCluster['backup'],
-  have: BackupSettings,
-  { getsShards }: { readonly getsShards: boolean },
-): readonly Change[] {
+export function compareBackups(wanted: FileCluster['backup'], have: BackupSettings): readonly Change[] {
   const {
     storage = have.storage,
     window,
@@ -41,10 +37,7 @@ export function compareBackups(
   const add = (key: string, jobType: string, paras: Change['paras'], title: string): void => {
     changes.push({ subject: `backup ${key}`, jobType, paras, title });
   };
-  if (
-    window !== undefined &&
-    [...have.windows, ...(getsShards ? [defaultWindow] : [])].some((one) => one !== window)
-  )
+  if (window !== undefined && window !== have.window)
     add(
       'window',
       'update_cluster_coldback_time_period',

@@ -143,13 +143,11 @@ async function newCluster(comparison: Comparison, cluster: FileCluster): Promise
   };
   return [
     { change: creation, place: section.place, isDependent: false },
-    ...[...changes, ...compareBackups(cluster.backup, newClusterBackups, { getsShards: false })].map(
-      (change) => ({
-        change: { ...change, of: name, removes: false },
-        place: placeOf(cluster, change),
-        isDependent: true,
-      }),
-    ),
+    ...[...changes, ...compareBackups(cluster.backup, newClusterBackups)].map((change) => ({
+      change: { ...change, of: name, removes: false },
+      place: placeOf(cluster, change),
+      isDependent: true,
+    })),
   ];
 }
 
@@ -173,9 +171,7 @@ async function existingCluster(
   const changes = [
     ...earlier,
     ...compareVariables(wanted, variables, { meaning, earlier }),
-    ...compareBackups(cluster.backup, backup, {
-      getsShards: !isStandby && wanted.shards.length > shards.length,
-    }),
+    ...compareBackups(cluster.backup, backup),
   ].filter(({ subject, shard = 0 }) => !isStandby || (subject !== 'shards' && shard < shards.length));
   if (isStandby && wanted.shards.length !== shards.length)
     note(

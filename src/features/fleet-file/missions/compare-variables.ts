@@ -92,7 +92,7 @@ export function compareVariables(
 ): readonly Change[] {
   const getsComps = earlier.some(({ jobType }) => jobType === 'add_comps');
   const isResized = earlier.some(
-    ({ jobType, subject }) => jobType === 'resize_cluster' && subject !== 'cpu_cores',
+    ({ jobType, subject }) => jobType === 'resize_cluster' && !subject.endsWith('cpu_cores'),
   );
   const differing = (reach: Reach, name: string, value: string): NodeVariables | undefined =>
     groupOf(have, reach)?.find(({ all }) => {
@@ -101,7 +101,7 @@ export function compareVariables(
     });
   const isLost = (reach: Reach, name: string): boolean => {
     if (reach.type === 'computer') return false;
-    // New shards begin without variables.
+    // New shards get only what all others have, and only from nodes that answer.
     if (groupOf(have, reach) === undefined) return true;
     if (name !== 'collation_server') return followers.has(name) && (getsComps || isResized);
     const characterSet = wanted.shards[reach.shard ?? 0]?.variables.get('character_set_server');
@@ -128,7 +128,10 @@ function resets(wanted: WantedShape, have: ClusterVariables): readonly Change[] 
     jobType: 'reset_cluster_variable',
     removes: true,
   });
-  const ofShards = wanted.shards.map((shard, place) => surplus(have.shards[place] ?? [], shard));
+  // A new shard gets the variables that all others have.
+  const ofShards = wanted.shards.map((shard, place) =>
+    surplus(have.shards[place] ?? have.shards.flat(), shard),
+  );
   return [
     ...[...new Set(ofShards.flat())].flatMap((name) =>
       ofShards.every((names) => names.includes(name))

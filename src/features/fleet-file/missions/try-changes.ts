@@ -64,7 +64,10 @@ function report({ file, problems }: Comparison, { change, place }: Difference, e
   const refusal = `cannot ${change.jobType === 'create_cluster' ? 'create the cluster' : change.title}`;
   if (error.violations.length === 0) problems.add(place, 'not possible', `${refusal}: ${error.message}`);
   for (const violation of error.violations) {
-    const key = parameterOf(violation);
+    // A resize calls the limit of the compute nodes cpu_cores too.
+    const key = parameterOf(violation).replace(/^cpu_cores$/, (name) =>
+      change.subject === 'comp_cpu_cores' ? change.subject : name,
+    );
     if (section?.value(key) === undefined)
       problems.add(place, 'not possible', `${refusal}: ${key} ${violation.rule}`);
     else section.report(key, violation.value, violation.rule);

@@ -85,7 +85,7 @@ function clusterMapping(
       `the variables of ${key} cannot be read: ${variables.silences.join('; ')}`,
     );
   if (isStandby) note('it is a standby cluster, but a file describes no pairs');
-  const { storage, windows, days, backups, encrypt } = backup;
+  const { storage, window, days, backups, encrypt } = backup;
   return new Map<string, Written | undefined>([
     ['ha_mode', shape.settings.ha_mode],
     ['shards', shape.shards.length],
@@ -93,7 +93,7 @@ function clusterMapping(
     ...settingEntries({ ...shape.settings, mysql_version: seriesIn(variables) ?? '' }),
     ...degradeEntries(shape),
     ['variables', variablesMapping(variables, note)],
-    ['backup', new Map(Object.entries({ storage, window: windows[0], days, backups, encrypt }))],
+    ['backup', new Map(Object.entries({ storage, window, days, backups, encrypt }))],
   ]);
 }
 

@@ -4,6 +4,11 @@ import type { BackupStorage } from '../../../control/catalog/backups/backup-stor
 import type { Catalog } from '../../../control/catalog/catalog.ts';
 import type { Sql } from '../../../control/catalog/database/sql.ts';
 import { findWholeCluster, type WholeCluster } from '../../../control/missions/clusters/whole-cluster.ts';
+import {
+  lastingShards,
+  passingServers,
+  type PassingServers,
+} from '../../../control/missions/shapes/passing-servers.ts';
 import type { Scope } from '../../../control/missions/shapes/read-variables.ts';
 import { readShape, type Shape } from '../../../control/missions/shapes/shape.ts';
 import { comingNames, type ComingName } from '../../backups/missions/clone/coming-names.ts';
@@ -12,8 +17,7 @@ import { fleetCode } from '../core/problems.ts';
 export interface BackupSettings {
   /** Of the newest backup, and so of the daily ones. */
   readonly storage: string | undefined;
-  /** Of all shards, without duplicates. The first one counts. */
-  readonly windows: readonly string[];
+  readonly window: string | undefined;
   readonly days: number;
   readonly backups: number;
   readonly encrypt: boolean;
@@ -41,7 +45,7 @@ export interface Fleet {
   readonly coming: readonly ComingName[];
 }
 
-/** The clusters that a name in a file can mean. Unlike the catalog, a file tells upper from lower case. */
+/** The clusters that a name in a file can mean. Upper and lower case differ. */
 export function calledIn<One extends Cluster>(clusters: readonly One[], name: string): readonly One[] {
   const named = clusters.filter((cluster) => cluster.name === name);
   return named.length > 0 ? named : clusters.filter(({ nickName }) => nickName === name);
@@ -57,27 +61,34 @@ export function readFleet({ services: { catalog }, signal }: Scope): Promise<Fle
       if (storage !== undefined) storages.push({ ...storage, hasBackups });
     }
     const all = (await catalog.clusters.list(sql)).filter(({ nickName }) => !isTemporaryCluster(nickName));
+    const passing = await passingServers(sql);
     const clusters: ListedCluster[] = [];
     for (const cluster of all) {
       const isClear =
         cluster.nickName !== '' && calledIn(all, cluster.nickName).every((one) => one === cluster);
       const key = isClear ? cluster.nickName : cluster.name;
-      clusters.push({ ...cluster, key, present: await readCluster(catalog, sql, cluster) });
+      clusters.push({ ...cluster, key, present: await readCluster(catalog, sql, cluster, passing) });
     }
     return { storages, clusters, coming: await comingNames(sql) };
   }, signal);
 }
 
-async function readCluster(catalog: Catalog, sql: Sql, { id }: Cluster): Promise<PresentCluster | string> {
+async function readCluster(
+  catalog: Catalog,
+  sql: Sql,
+  { id }: Cluster,
+  passing: PassingServers,
+): Promise<PresentCluster | string> {
   const whole = await findWholeCluster(catalog, sql, id, { unknown: fleetCode, withoutMemo: fleetCode });
   if ('rule' in whole) return whole.rule;
+  const shards = await lastingShards(catalog, sql, id, passing);
   const { days, images } = await catalog.backupRetentions.of(sql, id);
   return {
     whole,
-    ...(await readShape(catalog, sql, whole)),
+    ...(await readShape(catalog, sql, whole, { shards, passing })),
     backup: {
       storage: (await catalog.backups.list(sql, id))[0]?.storage,
-      windows: await catalog.backups.periods(sql, id),
+      window: (await catalog.backups.periods(sql, id))[0],
       days,
       backups: images,
       encrypt: (await catalog.backupKeys.find(sql, id))?.isUsed === true,

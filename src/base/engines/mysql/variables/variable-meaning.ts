@@ -21,17 +21,24 @@ function rounded(name: string, value: string): string {
   return block === undefined || !/^\d+$/.test(value) ? value : String((BigInt(value) / block) * block);
 }
 
+/** MySQL orders these lists, and no session can show how. */
+const globalSets: ReadonlySet<string> = new Set(['log_output', 'replica_type_conversions']);
+
 /** See `ServerSettings.meaning`. */
 export async function variableMeaning(session: SqlSession, name: string, given: string): Promise<string> {
   const present = await globalVariable(session, name);
   const value = (await asStored(session, name, given)) ?? rounded(name, variableValue(present, given).trim());
   if (isNumber(value)) {
-    const plain = value.replace(/(\.\d*?)0+$/, '$1').replace(/\.$/, '');
+    const plain = value
+      .replace(/^0+(?=\d)/, '')
+      .replace(/(\.\d*?)0+$/, '$1')
+      .replace(/\.$/, '');
     const isSwitch = present.value === 'ON' || present.value === 'OFF';
     return (isSwitch ? { 0: 'off', 1: 'on' }[plain] : undefined) ?? plain;
   }
   if (isNumber(present.value)) throw new KlusterError('variable_write', 'the value must be a number');
-  return value.toLowerCase();
+  const words = value.toLowerCase();
+  return globalSets.has(name) ? words.split(',').toSorted().join(',') : words;
 }
 
 /** Only the server knows how it rounds a number or orders a list. Undefined if the variable is only global. */

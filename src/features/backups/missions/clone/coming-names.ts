@@ -16,5 +16,5 @@ export async function comingNames(sql: Sql): Promise<readonly ComingName[]> {
   return found;
 }
 
-/** The catalog does not tell upper from lower case. */
+/** The catalog tells upper from lower case, but people who choose a name often do not. */
 export const isSameName = (one: string, other: string): boolean => one.toLowerCase() === other.toLowerCase();

@@ -26,6 +26,7 @@ import { cloneShape, readSource, type Source } from './source.ts';
 
 export async function admitClone(services: Services, order: CloneOrder): Promise<Admission> {
   await requireFreeName(services, order, null);
+  if (order.storage !== undefined) await requirePlace(services, order.storage);
   const { prepared } = await decide(admissionScope(services), order);
   if (prepared.backupTo !== null)
     await manualBackupCluster.admit(services, { cluster_id: order.cluster_id, storage: prepared.backupTo });

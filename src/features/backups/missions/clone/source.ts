@@ -3,6 +3,7 @@ import { clusterId } from '../../../../base/core/ids.ts';
 import type { Shard } from '../../../../base/core/model.ts';
 import type { Backup } from '../../../../control/catalog/backups/backups.ts';
 import { findWholeCluster } from '../../../../control/missions/clusters/whole-cluster.ts';
+import { passingServers } from '../../../../control/missions/shapes/passing-servers.ts';
 import {
   readVariables,
   seriesIn,
@@ -50,7 +51,9 @@ export async function readSource(scope: Scope, order: CloneOrder): Promise<Sourc
       withoutMemo: restoreCode,
     });
     if ('rule' in whole) throw violationsError([whole]);
-    return { ...common, found: { whole, ...(await readShape(catalog, sql, whole)) } };
+    // A shard that is being replaced may still have tables.
+    const parts = { shards: await catalog.shards.listFull(sql, id), passing: await passingServers(sql) };
+    return { ...common, found: { whole, ...(await readShape(catalog, sql, whole, parts)) } };
   }, scope.signal);
   if (found !== null) {
     const { whole, shape, shards } = found;
