@@ -6,9 +6,12 @@ import type { Catalog } from '../../catalog/catalog.ts';
 import type { Sql } from '../../catalog/database/sql.ts';
 import { unfinishedDecisions } from '../../catalog/jobs.ts';
 import { outlivedInstances } from '../../catalog/nodes/outlived-instances.ts';
-import { addCompsPrepared } from '../add-comps/prepared.ts';
-import { addNodesPrepared } from '../add-nodes/prepared.ts';
-import { addShardsPrepared } from '../add-shards/prepared.ts';
+
+/** What add_comps has decided. */
+const NewComps = Type.Object({ comps: Type.Array(Type.Object({ instanceId: Type.String() })) });
+
+/** What add_nodes or add_shards has decided. */
+const NewNodes = Type.Object({ shards: Type.Array(Type.Object({ instancePrefix: Type.String() })) });
 
 /** What replace_machine has decided. The kind `shard` is the only node of a shard, which goes with it. */
 const Replacement = Type.Object({
@@ -37,9 +40,9 @@ export async function passingServers(sql: Sql): Promise<PassingServers> {
     const outlived = await outlivedInstances(sql, id);
     replaced.push(...prepared.servers.filter((one) => one.hasSuccessor || outlived.includes(one.instanceId)));
   }
-  const comps = (await decided('add_comps', addCompsPrepared)).flatMap(({ prepared }) => prepared.comps);
-  const nodes = (await decided('add_nodes', addNodesPrepared)).flatMap(({ prepared }) => prepared.shards);
-  const shards = (await decided('add_shards', addShardsPrepared)).flatMap(({ prepared }) => prepared.shards);
+  const comps = (await decided('add_comps', NewComps)).flatMap(({ prepared }) => prepared.comps);
+  const nodes = (await decided('add_nodes', NewNodes)).flatMap(({ prepared }) => prepared.shards);
+  const shards = (await decided('add_shards', NewNodes)).flatMap(({ prepared }) => prepared.shards);
   const among =
     (servers: readonly Server[], groups: readonly { readonly instancePrefix: string }[]) =>
     ({ instanceId }: Server): boolean =>
