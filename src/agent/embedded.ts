@@ -42,7 +42,7 @@ export async function embedAgent(
   return {
     servers: instances,
     certificate: instances.engines.certificate,
-    engines: () => instances.engines.versions(),
+    engines: () => instances.engines.versions(instances.list()),
     machine: async () => ({
       ...(await readMemory()),
       paths: await Promise.all([...instances.baseDirectories].map((path) => pathSpace(path))),

@@ -159,7 +159,7 @@ function machineRoutes(server: FastifyInstance, options: RouteOptions): void {
     pid: process.pid,
     version,
     startedAt: startedAt.toISOString(),
-    engines: await instances.engines.versions(),
+    engines: await instances.engines.versions(instances.list()),
     architecture: machine(),
     cgroup: instances.cgroup?.version ?? 'none',
   }));

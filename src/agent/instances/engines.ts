@@ -3,6 +3,7 @@ import type {
   EngineVersion,
   InstalledEngine,
   InstanceSpec,
+  InstanceView,
 } from '../../base/core/agent-protocol.ts';
 import { KlusterError } from '../../base/core/errors/kluster-error.ts';
 import type { InstanceId } from '../../base/core/ids.ts';
@@ -66,7 +67,9 @@ export class Engines {
   }
 
   /** Searches again, because setup may have installed or removed something. */
-  async versions(): Promise<Readonly<Record<string, InstalledEngine>>> {
+  async versions(
+    instances: readonly Pick<InstanceView, 'engine' | 'engineVersion'>[],
+  ): Promise<Readonly<Record<string, InstalledEngine>>> {
     // In parallel: on a busy machine, hundreds of file operations in a row take longer than jobs wait for the answer.
     const searches = [...this.#engines.values()].map(async ({ kind, local }) => {
       await local.installed.tryFind();
@@ -77,7 +80,8 @@ export class Engines {
         const extension = await local.extension?.(installation);
         return { version, directory, ...(extension !== undefined && { extension }) };
       };
-      const installed = await Promise.all((await local.installed.all()).map(describe));
+      const used = instances.filter(({ engine }) => engine === kind.name).map((one) => one.engineVersion);
+      const installed = await Promise.all((await local.installed.offered(used)).map(describe));
       return [[kind.name, { ...(await describe(found)), installed }] as const];
     });
     return Object.fromEntries((await Promise.all(searches)).flat());

@@ -1,4 +1,5 @@
 import { KlusterError, errorText } from '../core/errors/kluster-error.ts';
+import { versionToRun } from '../core/versions/mysql-versions.ts';
 import type { EngineInstallation } from './installation/engine-installation.ts';
 
 /**
@@ -9,13 +10,39 @@ export class Installed<Installation extends EngineInstallation = EngineInstallat
   readonly #find: () => Promise<Installation>;
   /** Every version, the newest first; empty if there is none. */
   readonly all: () => Promise<readonly Installation[]>;
+  readonly #trusted: (() => Promise<readonly Installation[]>) | undefined;
   #found: Installation | null = null;
   #reason = '';
 
-  /** `find`: the installation for new instances. `all`: only for engines with several versions. */
-  constructor(find: () => Promise<Installation>, all?: () => Promise<readonly Installation[]>) {
+  /**
+   * @param find the installation for new instances
+   * @param all only for engines with several versions
+   * @param trusted `all` without those that will probably not start
+   */
+  constructor(
+    find: () => Promise<Installation>,
+    all?: () => Promise<readonly Installation[]>,
+    trusted?: () => Promise<readonly Installation[]>,
+  ) {
     this.#find = find;
+    this.#trusted = trusted;
     this.all = all ?? (() => Promise.resolve(this.#found === null ? [] : [this.#found]));
+  }
+
+  /**
+   * The versions from which jobs choose. One that will probably not start is among them only if it runs instances already,
+   * or if there is no other.
+   * @param used the versions of the instances
+   */
+  async offered(used: readonly string[]): Promise<readonly Installation[]> {
+    const [all, trusted] = await Promise.all([this.all(), this.#trusted?.()]);
+    if (trusted === undefined || trusted.length === 0) return all;
+    const versions = all.map(({ version }) => version);
+    const kept = new Set([
+      ...trusted.map(({ version }) => version),
+      ...used.map((version) => versionToRun(version, versions)),
+    ]);
+    return all.filter(({ version }) => kept.has(version));
   }
 
   /** The result of the last search. */

@@ -19,7 +19,7 @@ export async function isDirectory(path: string): Promise<boolean> {
 
 export async function isProgram(path: string): Promise<boolean> {
   return access(path, constants.X_OK).then(
-    () => true,
+    async () => !(await isDirectory(path)),
     () => false,
   );
 }

@@ -12,6 +12,7 @@ import {
 } from '../../base/engines/installation/builds.ts';
 import { flush } from './private-prefix.ts';
 import { progress } from './report.ts';
+import { runOrFail } from './run-program.ts';
 
 const Origin = Type.Object({
   source: Type.Union([Type.Literal('debian'), Type.Literal('conda-forge')]),
@@ -127,6 +128,8 @@ export async function moveToBuild(
 async function record(path: string, { source, packages }: Offer): Promise<void> {
   const file = join(path, packagesFile);
   await writeFile(`${file}.new`, `${JSON.stringify({ source, packages }, undefined, 2)}\n`);
+  // Servers may run as other users, whatever the umask is.
+  await runOrFail(['chmod', '-R', 'a+rX,go-w', path], 'Check the disk of this machine.');
   await flush(path);
   await rename(`${file}.new`, file);
 }

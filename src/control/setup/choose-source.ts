@@ -10,7 +10,7 @@ import { Unavailable } from './report.ts';
  */
 export async function chooseSource(title: string, byHand: string, remark = ''): Promise<Source> {
   if (await isDebian()) return 'debian';
-  if ((await Conda.find()) !== undefined) return 'conda-forge';
+  if (await Conda.isOnPath()) return 'conda-forge';
   throw new Unavailable(
     `setup has no source for ${title}: this system is not Debian, and has no conda${remark}`,
     `${condaAdvice} ${byHand}`,

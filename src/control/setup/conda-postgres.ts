@@ -1,6 +1,7 @@
+import { realpath } from 'node:fs/promises';
 import { machine } from 'node:os';
 import { isAtLeast } from '../../base/core/versions/version-order.ts';
-import { findEachPostgres } from '../../base/engines/installation/installation.ts';
+import { findEachPostgres, ifInstalled } from '../../base/engines/installation/installation.ts';
 import { installedExtension } from '../../base/engines/installation/postgres-extension.ts';
 import {
   majorOf,
@@ -30,6 +31,7 @@ const neededBytes = 1000 * 1024 * 1024;
 export async function installCondaPostgres(engines: string, wanted?: number): Promise<PostgresInstallation> {
   const conda = await Conda.require('PostgreSQL from conda-forge');
   return whileFilling({ title: 'PostgreSQL', engines, neededBytes }, async (filling) => {
+    await requirePlainPath(engines);
     const [from, to] = [wanted ?? oldestPostgres, wanted ?? newestPostgres];
     const spec = `postgresql>=${String(from)},<${String(to + 1)}.0a0`;
     const offer = await conda.offer('postgresql', [spec, ...buildTools], filling);
@@ -42,8 +44,10 @@ export async function installCondaPostgres(engines: string, wanted?: number): Pr
     const place = { engine: 'postgres', version: String(Number.parseInt(offer.version, 10)) };
     const own = (await ownBuilds(engines, 'postgres')).find(({ version }) => version === place.version);
     if (own?.source === 'conda-forge') {
-      const present = await postgresIn(own.path);
-      if (!isAtLeast(offer.version, present.version) || !isOutdated(own, offer)) return present;
+      // A build that no longer runs is replaced.
+      const present = await ifInstalled(postgresIn(own.path));
+      if (present !== undefined && !(isAtLeast(offer.version, present.version) && isOutdated(own, offer)))
+        return present;
     } else await warnOfTakeover(Number(place.version), engines);
     const path = await addBuild(engines, place, offer, async (prefix) => {
       await conda.create(prefix, offer, filling);
@@ -52,6 +56,18 @@ export async function installCondaPostgres(engines: string, wanted?: number): Pr
     });
     return postgresIn(path);
   });
+}
+
+/** PostgreSQL's makefiles pass their paths to the shell and the linker without quotes. */
+async function requirePlainPath(engines: string): Promise<void> {
+  for (const path of [engines, await realpath(engines)]) {
+    const odd = /[\s!"#$%&'()*,:;<=>?[\\\]`{|}]/.exec(path)?.[0];
+    if (odd === undefined) continue;
+    throw new SetupError(
+      `the extension cannot be built for a PostgreSQL in ${path}, because this path has the character ${JSON.stringify(odd)}`,
+      'Set KLUSTER_ENGINES to a directory whose path has only letters, digits and the characters / . _ -',
+    );
+  }
 }
 
 /** Compute nodes keep only their major version, and the builds of setup come first. */

@@ -1,17 +1,18 @@
-import { delimiter, join } from 'node:path';
+import { basename, delimiter, join } from 'node:path';
 import Type from 'typebox';
 import Value from 'typebox/value';
 import { isProgram } from '../../base/system/programs.ts';
 import type { Offer, Packages } from './builds.ts';
 import type { Filling } from './private-prefix.ts';
 import { SetupError, progress } from './report.ts';
-import { failureOf, runOrFail, runProgram } from './run-program.ts';
+import { failureOf, firstError, runOrFail, runProgram } from './run-program.ts';
 
 /** The fastest first. */
 const programs = ['micromamba', 'mamba', 'conda'];
 const alwaysOffered = 'openssl';
 const deadlineMs = 30 * 60_000;
 const networkAdvice = 'Check the network of this machine and your settings of conda, then run setup again.';
+const downloadAdvice = `Check that the engines directory and the cache of conda have free space. ${networkAdvice}`;
 
 /** For errors of setup where it has found no other way. */
 export const condaAdvice =
@@ -35,7 +36,7 @@ const Unsolvable = Type.Union([
 export class Conda {
   readonly #create: readonly [string, ...string[]];
 
-  private constructor(name: string, file: string) {
+  private constructor(file: string) {
     this.#create = [
       file,
       'create',
@@ -44,25 +45,27 @@ export class Conda {
       '--override-channels',
       '--channel',
       'conda-forge',
-      ...(name === 'conda' ? ['--no-default-packages'] : []),
+      ...(basename(file) === 'conda' ? ['--no-default-packages'] : []),
     ];
   }
 
-  /** Undefined if none is on the PATH. */
-  static async find(): Promise<Conda | undefined> {
-    const directories = (process.env['PATH'] ?? '').split(delimiter).filter((path) => path.startsWith('/'));
-    for (const name of programs) {
-      for (const file of directories.map((directory) => join(directory, name)))
-        if (await isProgram(file)) return new Conda(name, file);
-    }
-    return undefined;
+  static async isOnPath(): Promise<boolean> {
+    return (await candidates()).length > 0;
   }
 
-  /** @throws SetupError */
+  /**
+   * The first one that runs. The PATH may have remains of a removed installation, or shims of pyenv.
+   * @throws SetupError
+   */
   static async require(what: string): Promise<Conda> {
-    const conda = await Conda.find();
-    if (conda !== undefined) return conda;
-    throw new SetupError(`${what} needs conda, but the PATH has no ${programs.join(', ')}`, condaAdvice);
+    const reasons: string[] = [];
+    for (const file of await candidates()) {
+      const reason = await whyBroken(file);
+      if (reason === undefined) return new Conda(file);
+      reasons.push(reason);
+    }
+    const why = reasons.length === 0 ? `the PATH has no ${programs.join(', ')}` : reasons.join('; ');
+    throw new SetupError(`${what} needs conda, but ${why}`, condaAdvice);
   }
 
   /**
@@ -96,13 +99,31 @@ export class Conda {
     const specs = Object.entries(packages).map(([name, exact]) => `${name}=${exact}`);
     progress(`downloading ${title} ${version} from conda-forge (${String(specs.length)} packages)`);
     // Links into the user's cache would share their owner, their modes and their end with it.
-    await runOrFail([...this.#create, '--copy', '--prefix', prefix, ...specs], networkAdvice, {
+    await runOrFail([...this.#create, '--copy', '--prefix', prefix, ...specs], downloadAdvice, {
       deadlineMs,
       // If setup is killed, conda goes on, and the next setup must wait for it.
       files: [lock],
     });
-    // Servers may run as other users, whatever the umask is.
+    // The trial of a new build runs as the user of the servers.
     await runOrFail(['chmod', '-R', 'a+rX,go-w', prefix], 'Check the disk of this machine.');
+  }
+}
+
+async function candidates(): Promise<readonly string[]> {
+  const directories = (process.env['PATH'] ?? '').split(delimiter).filter((path) => path.startsWith('/'));
+  const files = programs.flatMap((name) => [...new Set(directories)].map((path) => join(path, name)));
+  const found = await Promise.all(files.map(isProgram));
+  return files.filter((_, index) => found[index]);
+}
+
+async function whyBroken(file: string): Promise<string | undefined> {
+  try {
+    const { status, stdout, stderr } = await runProgram([file, '--version']);
+    return status === 0 ? undefined : `${file} does not run: ${firstError(`${stdout}\n${stderr}`)}`;
+  } catch (error) {
+    // Only a program that cannot be started has a cause. An interruption must end the search.
+    if (error instanceof SetupError && error.cause !== undefined) return error.message;
+    throw error;
   }
 }
 

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { matchesVersion } from '../../base/core/versions/version-order.ts';
+import { KlusterError } from '../../base/core/errors/kluster-error.ts';
+import { isAtLeast, matchesVersion } from '../../base/core/versions/version-order.ts';
 import {
   findEachMysql,
   findEachUnconfinedMysql,
@@ -23,6 +24,7 @@ import { SetupError, progress } from './report.ts';
 
 /** 70 MB of packages and 450 MB of files, rounded up. */
 const neededBytes = 800 * 1024 * 1024;
+const routerPackage = 'mysql-router';
 const byHand = (version: string): string =>
   `unpack Oracle's tarball of MySQL ${version} below /opt, and run \`kluster setup --mysql-from DIRECTORY\`.`;
 
@@ -50,11 +52,13 @@ export async function installMysql(
 ): Promise<MysqlInstallation> {
   const before = await present(wish);
   if (before !== undefined) return before;
+  const wanted = typeof wish === 'string' ? undefined : wish.version;
+  if (wanted !== undefined && !isAtLeast(wanted, oldestMysql) && !matchesVersion(oldestMysql, wanted))
+    throw new SetupError(`Kluster cannot use MySQL ${wanted}`, `Name version ${oldestMysql} or a newer one.`);
   const source = named ?? (await usualSource(engines));
   return whileFilling({ title: 'MySQL', engines, neededBytes }, async (filling) => {
     const meanwhile = await present(wish);
     if (meanwhile !== undefined) return meanwhile;
-    const wanted = typeof wish === 'string' ? undefined : wish.version;
     const delivery = await deliveryOf(source, filling, wanted);
     if (delivery === undefined) {
       const version = wanted ?? `${oldestMysql} or newer`;
@@ -77,23 +81,41 @@ export async function installMysql(
  */
 export async function updateMysql(engines: string, named?: Source): Promise<MysqlInstallation> {
   const asked = named ?? (await usualSource(engines));
-  const newest = await installMysql(engines, 'offered', asked);
+  const failures: (SetupError | KlusterError)[] = [];
+  // One version that cannot be updated must not keep the fixes from the others.
+  const noted = (error: unknown): undefined => {
+    if (!(error instanceof SetupError || error instanceof KlusterError)) throw error;
+    failures.push(error);
+    return undefined;
+  };
+  const newest = await installMysql(engines, 'offered', asked).catch(noted);
   for (const { source, version } of latestOfEach(await ownBuilds(engines, 'mysql'))) {
-    if (source === asked && version === newest.version) continue;
-    // Debian has only one version.
+    if (source === asked && version === newest?.version) continue;
+    // Debian has only one version, which was asked for above.
+    if (source === 'debian' && asked === 'debian' && newest === undefined) continue;
     const mayHaveIt = source === 'conda-forge' || (asked !== 'debian' && (await isDebian()));
-    const isOffered =
-      mayHaveIt &&
-      (await whileFilling({ title: 'MySQL', engines, neededBytes }, async (filling) => {
-        const delivery = await deliveryOf(source, filling, version);
-        if (delivery?.offer.version !== version) return false;
-        await accept(delivery, filling);
-        return true;
-      }));
-    if (!isOffered) progress(`MySQL ${version} gets no fixes any more, because its source no longer has it`);
+    const isOffered = mayHaveIt && (await renew(engines, source, version).catch(noted));
+    if (isOffered === false)
+      progress(`MySQL ${version} gets no fixes any more, because its source no longer has it`);
   }
-  return newest;
+  const [first] = failures;
+  if (first === undefined && newest !== undefined) return newest;
+  const messages = new Set(failures.map(({ message }) => message));
+  throw new SetupError(
+    [...messages].join('; '),
+    (first instanceof SetupError ? first.advice : first?.hint) ?? '',
+    first,
+  );
 }
+
+/** @returns whether the source still has this version */
+const renew = (engines: string, source: Source, version: string): Promise<boolean> =>
+  whileFilling({ title: 'MySQL', engines, neededBytes }, async (filling) => {
+    const delivery = await deliveryOf(source, filling, version);
+    if (delivery?.offer.version !== version) return false;
+    await accept(delivery, filling);
+    return true;
+  });
 
 const deliveryOf = (
   source: Source,
@@ -121,7 +143,7 @@ async function condaMysql(filling: Filling, wanted: string | undefined): Promise
   if (alone === undefined) return undefined;
   // Asked afterwards, so that an old MySQL Router does not hold the server back.
   const { version } = alone;
-  const withRouter = await ask(`==${version}`, `mysql-router==${version}`);
+  const withRouter = await ask(`==${version}`, `${routerPackage}==${version}`);
   const offer = withRouter ?? alone;
   return {
     offer,
@@ -148,6 +170,13 @@ async function accept(delivery: MysqlDelivery, { engines, temporary }: Filling):
   if (same !== undefined) {
     const own = (await ownBuilds(engines, 'mysql')).find(({ version }) => version === same.version);
     if (own?.source !== offer.source || !isOutdated(own, offer)) return same;
+    // Proxies take the newest build of their version, so they would not start again.
+    if (routerPackage in own.packages && !(routerPackage in offer.packages)) {
+      throw new SetupError(
+        `${offer.source} offers newer packages for MySQL ${same.version}, but no MySQL Router that fits them`,
+        'Servers keep their present build. Run `kluster setup --update` again when the source has newer packages.',
+      );
+    }
   }
   const link = join(engines, 'mysql');
   const isFirst = (await findEachMysql()).length === 0;

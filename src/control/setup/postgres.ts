@@ -38,8 +38,7 @@ export const presentPostgres = (): Promise<PostgresInstallation | undefined> => 
 /** The same, or undefined if only a PostgreSQL from conda-forge can get the extension here. */
 export async function extensiblePostgres(): Promise<PostgresInstallation | undefined> {
   const present = await presentPostgres();
-  if (present === undefined || (await mayInstallPackages()) || (await Conda.find()) === undefined)
-    return present;
+  if (present === undefined || (await mayInstallPackages()) || !(await Conda.isOnPath())) return present;
   const isExtensible = (await installedExtension(present)) !== undefined || (await hasBuildTools(present));
   return isExtensible ? present : undefined;
 }
@@ -61,7 +60,7 @@ export async function installPostgres(engines: string): Promise<PostgresInstalla
   const mayInstall = await mayInstallPackages();
   const major = mayInstall ? await offeredMajor() : undefined;
   if (major !== undefined) return installPackage(major);
-  if ((await Conda.find()) !== undefined) return installCondaPostgres(engines);
+  if (await Conda.isOnPath()) return installCondaPostgres(engines);
   const versions = `${oldestPostgres} to ${newestPostgres}`;
   throw new SetupError(
     mayInstall

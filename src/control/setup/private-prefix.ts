@@ -41,7 +41,7 @@ export async function whileFilling<T>(room: Room, work: (filling: Filling) => Pr
     return new SetupError(`${engines}, the place for ${title}, cannot be written`, advice, cause);
   };
   try {
-    await mkdir(engines, { recursive: true, mode: 0o755 });
+    await makeReadable(engines);
     await access(engines, 2);
   } catch (error) {
     throw notWritable(error);
@@ -57,6 +57,13 @@ export async function whileFilling<T>(room: Room, work: (filling: Filling) => Pr
       await rm(temporary, { recursive: true, force: true });
     }
   });
+}
+
+/** Servers may run as other users, whatever the umask is. Directories that exist keep their modes. */
+async function makeReadable(directory: string): Promise<void> {
+  const first = await mkdir(directory, { recursive: true });
+  if (first === undefined) return;
+  for (let made = directory; made.length >= first.length; made = dirname(made)) await chmod(made, 0o755);
 }
 
 async function removeLeftovers(engines: string): Promise<void> {
@@ -83,7 +90,7 @@ async function requireSpace(directory: string, engine: string, neededBytes: numb
 /** @returns the directory below `temporary` with the unpacked files */
 export async function unpack(files: readonly string[], temporary: string): Promise<string> {
   const prefix = join(temporary, 'prefix');
-  await mkdir(prefix, { mode: 0o755 });
+  await makeReadable(prefix);
   progress(`unpacking ${files.length} packages`);
   for (const file of files) {
     await runOrFail(['dpkg-deb', '--extract', file, prefix], 'Run setup again; check for a full disk.', {

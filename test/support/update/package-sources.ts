@@ -97,11 +97,16 @@ const condaProgram = `#!${process.execPath}
 const { appendFileSync, mkdirSync, readFileSync, writeFileSync } = require('node:fs');
 const { dirname, join } = require('node:path');
 const args = process.argv.slice(2);
+if (args[0] === '--version') process.exit(0);
 appendFileSync(join(__dirname, 'calls'), args.join(' ') + '\\n');
 const { packages, fails } = JSON.parse(readFileSync(join(__dirname, 'channel.json'), 'utf8'));
 const [prefix, ...specs] = args.slice(args.indexOf('--prefix') + 1);
 const names = new Set([...specs.map((spec) => spec.split(/[=<>]/)[0]), 'openssl']);
-const LINK = [...names].map((name) => packages.find((one) => one.name === name));
+const fits = ({ name, version }) => specs.every((spec) => {
+  const [, named, wanted] = /^(mysql-[a-z]+)(?:==?|>=[0-9.]+,)([0-9.]*[0-9])/.exec(spec) ?? [];
+  return named !== name || version.startsWith(wanted);
+});
+const LINK = [...names].map((name) => packages.find((one) => one.name === name && fits(one)));
 if (LINK.includes(undefined)) {
   console.log(JSON.stringify({ solver_problems: ['unsupported request'], success: false }));
   process.exit(1);
@@ -126,6 +131,7 @@ export async function localConda() {
   await writeFiles(directory, { micromamba: condaProgram, 'package.json': '{}' });
   await confineSetup(directory);
   return {
+    directory,
     /** `fails`: after it has written the files. */
     offer: (packages: readonly CondaPackage[], fails = false) =>
       writeFile(join(directory, 'channel.json'), JSON.stringify({ packages, fails })),

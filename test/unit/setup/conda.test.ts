@@ -1,7 +1,11 @@
-import { readdir, readFile, stat } from 'node:fs/promises';
-import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { findEachMysql, findEachPostgres } from '../../../src/base/engines/installation/installation.ts';
+import { readdir, readFile, rm, stat } from 'node:fs/promises';
+import { join, relative } from 'node:path';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import {
+  enginesDirectory,
+  findEachMysql,
+  findEachPostgres,
+} from '../../../src/base/engines/installation/installation.ts';
 import { installExtension } from '../../../src/control/setup/compute-extension.ts';
 import { installCondaPostgres } from '../../../src/control/setup/conda-postgres.ts';
 import { etcd } from '../../../src/control/setup/etcd.ts';
@@ -157,4 +161,72 @@ test('conda is not advised for an outdated extension that a user cannot build', 
   await expect(installExtension()).rejects.toMatchObject({
     advice: expect.stringMatching(/^Let an administrator install/),
   });
+});
+
+const withEtcd = (): readonly CondaPackage[] => [
+  ...channel('3.5.1'),
+  offered('etcd', '3.6.4', { 'bin/etcd': printing('etcd Version: 3.6.4') }),
+];
+
+test.each<[string, Files]>([
+  ['a shim that fails', { micromamba: '#!/bin/sh\necho "pyenv: command not found" >&2\nexit 127\n' }],
+  ['a script whose interpreter is gone', { micromamba: '#!/removed/bin/python\n' }],
+  ['a directory', { 'micromamba/envs': '' }],
+])('%s on the PATH does not hide a conda that works', async (_name, files) => {
+  await conda.offer(withEtcd());
+  const before = await ownDirectory();
+  await writeFiles(before, files);
+  vi.stubEnv('PATH', `${before}:${process.env['PATH'] ?? ''}`);
+  expect(await installSingleProgram(etcd, engines, false)).toMatchObject({ version: '3.6.4' });
+});
+
+test('a path that make cannot use is refused before the download', async () => {
+  await conda.offer(channel('3.5.1'));
+  await expect(installCondaPostgres(join(engines, 'my servers'))).rejects.toThrow('has the character " "');
+  expect(await readdir(conda.directory)).not.toContain('calls');
+});
+
+test('a relative KLUSTER_ENGINES becomes absolute, and an empty one does not count', () => {
+  vi.stubEnv('KLUSTER_ENGINES', relative('.', engines));
+  expect(enginesDirectory()).toBe(engines);
+  vi.stubEnv('KLUSTER_ENGINES', '');
+  expect(enginesDirectory()).toMatch(/kluster\/engines$/);
+});
+
+test('other users can read a build, whatever the umask is', async () => {
+  await conda.offer(withEtcd());
+  const umask = process.umask(0o077);
+  onTestFinished(() => void process.umask(umask));
+  vi.stubEnv('KLUSTER_ENGINES', join(engines, 'a/b'));
+  await installSingleProgram(etcd, enginesDirectory(), false);
+  const paths = ['a', 'a/b', 'a/b/etcd', 'a/b/etcd/packages.json'];
+  const modes = await Promise.all(paths.map(async (path) => (await stat(join(engines, path))).mode & 0o777));
+  expect(modes).toEqual([0o755, 0o755, 0o755, 0o644]);
+});
+
+test('a build of PostgreSQL that no longer runs is replaced', async () => {
+  await conda.offer(channel('3.5.1'));
+  await rm(join((await installCondaPostgres(engines)).directory, 'bin/postgres'));
+  expect((await installCondaPostgres(engines)).directory).toBe(join(engines, 'postgres-18-build2'));
+});
+
+test('an update does not take MySQL Router from the proxies', async () => {
+  await conda.offer([...channel('3.5.1'), offered('mysql-router', '28.4.1', { 'bin/mysqlrouter': '' })]);
+  await installMysql(engines, { version: '28.4' });
+  await conda.offer(channel('3.5.2'));
+  await expect(updateMysql(engines)).rejects.toThrow('no MySQL Router that fits');
+  expect(await builds()).toEqual(['mysql-28.4.1-build1']);
+});
+
+test('an installed MySQL gets its fixes although the newest one cannot be installed', async () => {
+  await conda.offer(channel('3.5.1'));
+  await installMysql(engines, { version: '28.4' });
+  await conda.offer([offered('mysql-server', '28.7.0'), ...channel('3.5.2')]);
+  await expect(updateMysql(engines)).rejects.toThrow('mysql-28.7.0-build1');
+  expect(await builds()).toEqual(['mysql-28.4.1-build1', 'mysql-28.4.1-build2']);
+});
+
+test('a MySQL that is too old is refused, and not advised as a tarball', async () => {
+  await conda.offer(channel('3.5.1'));
+  await expect(installMysql(engines, { version: '8.0' })).rejects.toThrow('cannot use MySQL 8.0');
 });

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { KlusterError, errorText } from '../../core/errors/kluster-error.ts';
 import { compareVersions } from '../../core/versions/version-order.ts';
 import {
@@ -38,8 +38,9 @@ const sharedEngines = '/opt/kluster/engines';
  * gets an own one if the machine has no shared one, and keeps it.
  */
 export function enginesDirectory(): string {
-  const named = process.env['KLUSTER_ENGINES'];
-  if (named !== undefined) return named;
+  const named = process.env['KLUSTER_ENGINES'] ?? '';
+  // Programs get paths below it, and run in other directories.
+  if (named !== '') return resolve(named);
   if (process.getuid?.() === 0) return sharedEngines;
   const own = join(homedir(), '.local/share/kluster/engines');
   const isFilled = existsSync(own) && readdirSync(own).some((name) => !name.startsWith('.'));

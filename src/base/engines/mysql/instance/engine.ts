@@ -1,6 +1,6 @@
 import { defineEngine } from '../../engine-kind.ts';
 import { storageUser } from '../../../system/engine-user.ts';
-import { findEachMysql, findMysql } from '../../installation/installation.ts';
+import { findEachMysql, findEachUnconfinedMysql, findMysql } from '../../installation/installation.ts';
 import { installationToRun, notInstalled } from '../../installation/pinned-mysql.ts';
 import { Installed } from '../../installed.ts';
 import { MysqlInstance } from './mysql-instance.ts';
@@ -31,6 +31,7 @@ export const mysqlEngine = defineEngine({
     const installed = new Installed(
       () => findMysql(where),
       () => findEachMysql(where),
+      () => findEachUnconfinedMysql(where),
     );
     return {
       installed,
