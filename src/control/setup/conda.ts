@@ -41,11 +41,11 @@ export class Conda {
       file,
       'create',
       '--yes',
-      '--quiet',
       '--override-channels',
       '--channel',
       'conda-forge',
-      ...(basename(file) === 'conda' ? ['--no-default-packages'] : []),
+      // With --quiet, mamba and micromamba do not print their errors either.
+      ...(basename(file) === 'conda' ? ['--quiet', '--no-default-packages'] : []),
     ];
   }
 

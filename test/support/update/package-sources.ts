@@ -119,7 +119,7 @@ else {
     writeFileSync(join(prefix, name), text, { mode: 0o700 });
   }
   if (fails) {
-    console.error('critical libmamba Download error\\nfor more, see the log');
+    if (!args.includes('--quiet')) console.error('critical libmamba Download error\\nfor more, see the log');
     process.exit(1);
   }
 }
