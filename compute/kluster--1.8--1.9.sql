@@ -24,6 +24,11 @@ CREATE FUNCTION kluster.dumped_bounds(relation oid, bounds text) RETURNS text
 GRANT EXECUTE ON FUNCTION kluster.dumped_bounds(oid, text) TO PUBLIC;
 COMMENT ON FUNCTION kluster.dumped_bounds(oid, text) IS 'What pg_dump reads as the bounds of a partition: a comment marks a generated one.';
 
+CREATE FUNCTION kluster.dumped_type(relation oid, column_number smallint, type text) RETURNS text
+	AS 'MODULE_PATHNAME', 'kluster_dumped_type' LANGUAGE C STRICT STABLE;
+GRANT EXECUTE ON FUNCTION kluster.dumped_type(oid, smallint, text) TO PUBLIC;
+COMMENT ON FUNCTION kluster.dumped_type(oid, smallint, text) IS 'What pg_dump reads as the type of a column: a comment marks a distribution column.';
+
 CREATE FUNCTION kluster.shown_address(classid oid, objid oid, objsubid integer,
 	OUT type text, OUT object_names text[], OUT object_args text[])
 	AS 'MODULE_PATHNAME', 'kluster_shown_address' LANGUAGE C STRICT STABLE PARALLEL SAFE;

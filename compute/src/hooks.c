@@ -43,6 +43,7 @@
 #include "cluster/notify/notify.h"
 #include "constraints/deferred_key.h"
 #include "constraints/deferred_trigger.h"
+#include "constraints/whole_names.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_work.h"
 #include "definitions/replay/ddl_temporary.h"
@@ -164,7 +165,7 @@ authenticated(Port *port, int status)
 		{                               \
 			if (is_outermost)           \
 				kluster_track_escape(); \
-			PG_RE_THROW();              \
+			kluster_raise_for_table();  \
 		}                               \
 		PG_END_TRY();                   \
 	} while (0)
@@ -589,7 +590,7 @@ before_commit(void)
 
 	/* First, because deferred triggers can change more rows and run more DDL. They can also leave cursors open. */
 	do
-		kluster_check_deferred();
+		TRACKED(false, kluster_check_deferred());
 	while (PreCommit_Portals(false));
 
 	/* PostgreSQL would do this after the decision, but it can fail. */

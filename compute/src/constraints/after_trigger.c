@@ -17,6 +17,8 @@
 #include "constraints/after_trigger.h"
 #include "constraints/deferred_key.h"
 #include "constraints/deferred_trigger.h"
+#include "constraints/whole_names.h"
+#include "table/part.h"
 
 /* How the names of PostgreSQL's triggers on a referenced table begin. */
 #define NAME_OF_ACTIONS "RI_ConstraintTrigger_a_"
@@ -24,6 +26,7 @@
 typedef struct Taken
 {
 	EState *estate;
+	Oid table; /* whose trigger a part has got; InvalidOid: it is its own */
 	bool is_deferrable;
 	FmgrInfo function; /* looked up for the first call */
 } Taken;
@@ -43,14 +46,30 @@ is_after_row(const Trigger *trigger)
 	return TRIGGER_FOR_ROW(trigger->tgtype) && TRIGGER_FOR_AFTER(trigger->tgtype);
 }
 
-/* PostgreSQL calls it in place of the trigger's function. */
+/* PostgreSQL calls this or the next function in place of the trigger's own one. */
+static Datum
+call_function(PG_FUNCTION_ARGS)
+{
+	const TriggerData *data = castNode(TriggerData, fcinfo->context);
+	Taken *taken = fcinfo->flinfo->fn_extra;
+	PgStat_FunctionCallUsage usage;
+	Datum result;
+
+	if (!OidIsValid(taken->function.fn_oid))
+		fmgr_info_cxt(data->tg_trigger->tgfoid, &taken->function, taken->estate->es_query_cxt);
+	fcinfo->flinfo = &taken->function;
+	pgstat_init_function_usage(fcinfo, &usage);
+	result =
+		OidIsValid(taken->table) ? kluster_call_for_table(fcinfo, taken->table) : FunctionCallInvoke(fcinfo);
+	pgstat_end_function_usage(&usage, true);
+	return result;
+}
+
 static Datum
 fire(PG_FUNCTION_ARGS)
 {
 	TriggerData *data = castNode(TriggerData, fcinfo->context);
-	Taken *taken = fcinfo->flinfo->fn_extra;
-	PgStat_FunctionCallUsage usage;
-	Datum result;
+	const Taken *taken = fcinfo->flinfo->fn_extra;
 
 	data->tg_trigtuple->t_tableOid = RelationGetRelid(data->tg_relation);
 	if (data->tg_newtuple != NULL)
@@ -58,13 +77,43 @@ fire(PG_FUNCTION_ARGS)
 	kluster_enter_round(taken->estate);
 	if (taken->is_deferrable && kluster_defers_trigger(data, taken->estate))
 		return PointerGetDatum(NULL);
-	if (!OidIsValid(taken->function.fn_oid))
-		fmgr_info_cxt(data->tg_trigger->tgfoid, &taken->function, taken->estate->es_query_cxt);
-	fcinfo->flinfo = &taken->function;
-	pgstat_init_function_usage(fcinfo, &usage);
-	result = FunctionCallInvoke(fcinfo);
-	pgstat_end_function_usage(&usage, true);
-	return result;
+	return call_function(fcinfo);
+}
+
+static void
+take(EState *estate, ResultRelInfo *target, int number, PGFunction instead)
+{
+	const Trigger *trigger = &target->ri_TrigDesc->triggers[number];
+	Taken *taken = MemoryContextAlloc(estate->es_query_cxt, sizeof(Taken));
+
+	*taken =
+		(Taken){.estate = estate,
+				.table = trigger->tgisclone ? kluster_table_of_part(RelationGetRelid(target->ri_RelationDesc))
+											: InvalidOid,
+				.is_deferrable = trigger->tgdeferrable};
+	target->ri_TrigFunctions[number] = (FmgrInfo){.fn_addr = instead,
+												  .fn_oid = trigger->tgfoid,
+												  .fn_stats = TRACK_FUNC_ALL,
+												  .fn_extra = taken};
+}
+
+void
+kluster_take_before_triggers(EState *estate, ResultRelInfo *target)
+{
+	if (target->ri_TrigDesc == NULL ||
+		!OidIsValid(kluster_table_of_part(RelationGetRelid(target->ri_RelationDesc))))
+		return;
+	for (int i = 0; i < target->ri_TrigDesc->numtriggers; i++)
+	{
+		Trigger *trigger = &target->ri_TrigDesc->triggers[i];
+
+		if (!trigger->tgisclone || !TRIGGER_FOR_BEFORE(trigger->tgtype))
+			continue;
+		take(estate, target, i, call_function);
+
+		/* PostgreSQL would not let a clone change the partition key. */
+		trigger->tgisclone = false;
+	}
 }
 
 void
@@ -75,20 +124,14 @@ kluster_take_after_triggers(EState *estate, ResultRelInfo *target)
 	for (int i = 0; target->ri_TrigDesc != NULL && i < target->ri_TrigDesc->numtriggers; i++)
 	{
 		Trigger *trigger = &target->ri_TrigDesc->triggers[i];
-		Taken *taken;
 
 		/* Those for the keys of temporary tables need the stored rows. */
 		if (!is_after_row(trigger) || target->ri_TrigFunctions[i].fn_addr == fire ||
 			(trigger->tgisinternal && target->ri_FdwRoutine == NULL))
 			continue;
 		found = true;
-		taken = MemoryContextAlloc(estate->es_query_cxt, sizeof(Taken));
-		*taken = (Taken){.estate = estate, .is_deferrable = trigger->tgdeferrable};
+		take(estate, target, i, fire);
 		trigger->tgdeferrable = trigger->tginitdeferred = false;
-		target->ri_TrigFunctions[i] = (FmgrInfo){.fn_addr = fire,
-												 .fn_oid = trigger->tgfoid,
-												 .fn_stats = TRACK_FUNC_ALL,
-												 .fn_extra = taken};
 	}
 	/* PostgreSQL fires the AFTER triggers of a child with a further copy of them. */
 	if (found && target->ri_RootResultRelInfo != NULL)

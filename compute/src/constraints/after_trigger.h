@@ -16,7 +16,10 @@
  */
 extern void kluster_take_after_triggers(EState *estate, ResultRelInfo *target);
 
-/* The same for the temporary tables of a started statement, if their deferred triggers would otherwise overtake others. */
+/* The same for the BEFORE triggers that a part has got from its table (whole_names.h). They may change the distribution column then. */
+extern void kluster_take_before_triggers(EState *estate, ResultRelInfo *target);
+
+/* The first one for the temporary tables of a started statement, if their deferred triggers would otherwise overtake others. */
 extern void kluster_take_local_triggers(EState *estate);
 
 /*

@@ -17,6 +17,7 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "base/assertion.h"
 #include "constraints/conflict_check.h"
 #include "constraints/conflict_search.h"
 #include "constraints/violation.h"
@@ -35,16 +36,25 @@ typedef struct Part
 	FmgrInfo output;
 } Part;
 
+/* An index whose rows are searched. */
+typedef struct Place
+{
+	Oid index;
+	bool reads_all;
+	IndexInfo *info;
+	KlusterConflictSearch *search; /* NULL: not needed so far */
+} Place;
+
 struct KlusterConflictCheck
 {
 	KlusterKeyCheck check; /* first, so that it is found from there */
 	Oid relid;
-	Oid index;
-	IndexInfo *info;
+	Place *own;
+	List *places;		   /* all that were needed */
+	List *searched_places; /* for `rows`: its own, and perhaps those of other partitions */
 	EState *estate;
 	TupleDesc type;
 	Part *parts;
-	KlusterConflictSearch *search;
 	MemoryContext kept;
 	List *rows;		 /* HeapTuples of `type` */
 	int searched;	 /* the first rows, for which `obstacles` is complete */
@@ -74,20 +84,61 @@ typedef struct Portion
 static bool
 is_unique(const KlusterConflictCheck *check)
 {
-	return check->info->ii_ExclusionOps == NULL;
+	return check->own->info->ii_ExclusionOps == NULL;
+}
+
+static Place *
+place_of(KlusterConflictCheck *check, Oid oid, bool reads_all)
+{
+	MemoryContext caller;
+	Relation index;
+	Place *place;
+	ListCell *cell;
+
+	foreach(cell, check->places)
+		if (((Place *) lfirst(cell))->index == oid && ((Place *) lfirst(cell))->reads_all == reads_all)
+			return lfirst(cell);
+	caller = MemoryContextSwitchTo(check->estate->es_query_cxt);
+	index = index_open(oid, AccessShareLock);
+	place = palloc(sizeof(Place));
+	*place = (Place){oid, reads_all, BuildIndexInfo(index)};
+	place->info->ii_PredicateState = ExecPrepareQual(place->info->ii_Predicate, check->estate);
+	index_close(index, AccessShareLock);
+	check->places = lappend(check->places, place);
+	MemoryContextSwitchTo(caller);
+	return place;
+}
+
+static KlusterConflictSearch *
+search_of(const KlusterConflictCheck *check, Place *place)
+{
+	MemoryContext caller;
+	Relation table;
+	Relation index;
+
+	if (place->search != NULL)
+		return place->search;
+	caller = MemoryContextSwitchTo(check->estate->es_query_cxt);
+	table = table_open(IndexGetRelation(place->index, false), AccessShareLock);
+	index = index_open(place->index, AccessShareLock);
+	place->search = kluster_begin_conflict_search(table, index, place->info, place->reads_all);
+	index_close(index, AccessShareLock);
+	table_close(table, AccessShareLock);
+	MemoryContextSwitchTo(caller);
+	return place->search;
 }
 
 /* The values of the row in the index; false if it can conflict with none. */
 static bool
-read_values(KlusterConflictCheck *check, TupleTableSlot *slot, const KlusterIndexRow *row)
+read_values(KlusterConflictCheck *check, const Place *place, TupleTableSlot *slot, const KlusterIndexRow *row)
 {
 	ExprContext *context = GetPerTupleExprContext(check->estate);
 
 	context->ecxt_scantuple = slot;
-	if (!ExecQual(check->info->ii_PredicateState, context))
+	if (!ExecQual(place->info->ii_PredicateState, context))
 		return false;
-	kluster_index_values(check->info, slot, check->estate, row->values, row->nulls);
-	for (int i = 0; i < check->type->natts && !check->info->ii_NullsNotDistinct; i++)
+	kluster_index_values(place->info, slot, check->estate, row->values, row->nulls);
+	for (int i = 0; i < check->type->natts && !place->info->ii_NullsNotDistinct; i++)
 		if (row->nulls[i])
 			return false;
 	return true;
@@ -210,9 +261,13 @@ row_of(const KlusterConflictCheck *check, HeapTuple tuple)
 static Portion
 portion_at(KlusterConflictCheck *check, int first)
 {
-	Portion portion = {.check = check, .context = CurrentMemoryContext};
+	Portion portion = {.check = check,
+					   .context = CurrentMemoryContext,
+					   .count = list_length(check->rows) - first};
+	ListCell *cell;
 
-	portion.count = Min(list_length(check->rows) - first, kluster_conflicts_at_once(check->search));
+	foreach(cell, check->searched_places)
+		portion.count = Min(portion.count, kluster_conflicts_at_once(search_of(check, lfirst(cell))));
 	portion.rows = palloc(sizeof(KlusterIndexRow) * portion.count);
 	portion.outcomes = palloc0(sizeof(Outcome) * portion.count);
 	portion.order = palloc(sizeof(int) * portion.count);
@@ -228,8 +283,9 @@ portion_at(KlusterConflictCheck *check, int first)
 }
 
 /* Reads the next stored row that is in the index. Until the end, the current memory context is one that the next call resets. */
-static bool
-next_stored(KlusterConflictCheck *check, const KlusterIndexRow *stored, MemoryContext caller)
+static TupleTableSlot *
+next_stored(KlusterConflictCheck *check, const Place *place, const KlusterIndexRow *stored,
+			MemoryContext caller)
 {
 	TupleTableSlot *slot;
 
@@ -238,11 +294,11 @@ next_stored(KlusterConflictCheck *check, const KlusterIndexRow *stored, MemoryCo
 	{
 		CHECK_FOR_INTERRUPTS();
 		ResetPerTupleExprContext(check->estate);
-		slot = kluster_next_conflict_candidate(check->search);
-	} while (slot != NULL && !read_values(check, slot, stored));
+		slot = kluster_next_conflict_candidate(place->search);
+	} while (slot != NULL && !read_values(check, place, slot, stored));
 	if (slot == NULL)
 		MemoryContextSwitchTo(caller);
-	return slot != NULL;
+	return slot;
 }
 
 /*
@@ -256,14 +312,18 @@ find_violation(Portion *portion, const char *locking)
 	Datum values[INDEX_MAX_KEYS];
 	bool nulls[INDEX_MAX_KEYS];
 	KlusterIndexRow stored = {values, nulls};
+	ListCell *cell;
 
-	kluster_start_conflict_search(check->search, portion->rows, portion->count, locking);
-	while (next_stored(check, &stored, portion->context))
+	foreach(cell, check->searched_places)
 	{
-		if (is_unique(check))
-			note_equal(portion, &stored);
-		for (int i = 0; !is_unique(check) && i < portion->count; i++)
-			note_excluding(portion, &stored, i);
+		kluster_start_conflict_search(search_of(check, lfirst(cell)), portion->rows, portion->count, locking);
+		while (next_stored(check, lfirst(cell), &stored, portion->context) != NULL)
+		{
+			if (is_unique(check))
+				note_equal(portion, &stored);
+			for (int i = 0; !is_unique(check) && i < portion->count; i++)
+				note_excluding(portion, &stored, i);
+		}
 	}
 	for (int i = 0; i < portion->count; i++)
 	{
@@ -279,7 +339,7 @@ static void
 raise_violation(const Portion *portion, int number)
 {
 	Relation relation = table_open(portion->check->relid, AccessShareLock);
-	Relation index = index_open(portion->check->index, AccessShareLock);
+	Relation index = index_open(portion->check->own->index, AccessShareLock);
 	char *key = BuildIndexValueDescription(index, portion->rows[number].values, portion->rows[number].nulls);
 	KlusterIndexRow other;
 
@@ -361,7 +421,7 @@ begin_part(KlusterConflictCheck *check, Relation index, int position)
 
 	part->collation = index->rd_indcollation[position];
 	fmgr_info(is_unique(check) ? get_opfamily_proc(index->rd_opfamily[position], input, input, BTORDER_PROC)
-							   : check->info->ii_ExclusionProcs[position],
+							   : check->own->info->ii_ExclusionProcs[position],
 			  &part->function);
 	getTypeOutputInfo(TupleDescAttr(check->type, position)->atttypid, &output, &is_varlena);
 	fmgr_info(output, &part->output);
@@ -379,15 +439,13 @@ kluster_begin_conflict_check(Oid relid, Oid index_oid)
 									 .run = run,
 									 .finds = finds};
 	check->relid = relid;
-	check->index = index_oid;
-	check->info = BuildIndexInfo(index);
 	check->estate = CreateExecutorState();
-	check->info->ii_PredicateState = ExecPrepareQual(check->info->ii_Predicate, check->estate);
+	check->own = place_of(check, index_oid, false);
+	check->searched_places = list_make1(check->own);
 	check->type = kluster_index_row_type(table, index);
 	check->parts = palloc(sizeof(Part) * check->type->natts);
 	for (int i = 0; i < check->type->natts; i++)
 		begin_part(check, index, i);
-	check->search = kluster_begin_conflict_search(table, index, check->info);
 	check->kept = AllocSetContextCreate(CurrentMemoryContext, "kluster written rows", ALLOCSET_DEFAULT_SIZES);
 	index_close(index, AccessShareLock);
 	table_close(table, AccessShareLock);
@@ -401,7 +459,8 @@ tuple_of(KlusterConflictCheck *check, TupleTableSlot *slot)
 	Datum values[INDEX_MAX_KEYS];
 	bool nulls[INDEX_MAX_KEYS];
 	KlusterIndexRow row = {values, nulls};
-	HeapTuple tuple = read_values(check, slot, &row) ? heap_form_tuple(check->type, values, nulls) : NULL;
+	HeapTuple tuple =
+		read_values(check, check->own, slot, &row) ? heap_form_tuple(check->type, values, nulls) : NULL;
 
 	ResetPerTupleExprContext(check->estate);
 	return tuple;
@@ -417,6 +476,43 @@ kluster_add_conflicting(KlusterConflictCheck *check, TupleTableSlot *row)
 		check->rows = lappend(check->rows, tuple);
 	MemoryContextSwitchTo(caller);
 	return tuple != NULL;
+}
+
+static KlusterIndexRow *
+allocated_row(const KlusterConflictCheck *check, HeapTuple tuple)
+{
+	KlusterIndexRow *row = palloc(sizeof(KlusterIndexRow));
+
+	*row = row_of(check, tuple);
+	return row;
+}
+
+KlusterIndexRow *
+kluster_values_in_index(KlusterConflictCheck *check, TupleTableSlot *row)
+{
+	HeapTuple tuple = tuple_of(check, row);
+
+	return tuple == NULL ? NULL : allocated_row(check, tuple);
+}
+
+KlusterIndexRow *
+kluster_added_values(const KlusterConflictCheck *check, int number)
+{
+	return allocated_row(check, list_nth(check->rows, number));
+}
+
+void
+kluster_search_also(KlusterConflictCheck *check, Oid index)
+{
+	KLUSTER_ASSERT(is_unique(check));
+	/* The list has its first member already, so it stays in its memory context. */
+	check->searched_places = list_append_unique_ptr(check->searched_places, place_of(check, index, false));
+}
+
+bool
+kluster_searches_others(const KlusterConflictCheck *check)
+{
+	return list_length(check->searched_places) > 1;
 }
 
 static uint64
@@ -446,8 +542,8 @@ find_obstacles(KlusterConflictCheck *check)
 	if (check->obstacles == NULL)
 		check->obstacles =
 			hash_create("kluster obstacles", RECENT_ROWS, &control, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
-	kluster_start_conflict_search(check->search, portion.rows, portion.count, "");
-	while (next_stored(check, &stored, portion.context))
+	kluster_start_conflict_search(search_of(check, check->own), portion.rows, portion.count, "");
+	while (next_stored(check, check->own, &stored, portion.context) != NULL)
 		for (int i = 0; i < portion.count; i++)
 			if (conflict(check, &stored, &portion.rows[i]))
 			{
@@ -486,6 +582,7 @@ kluster_clear_conflict_check(KlusterConflictCheck *check)
 {
 	MemoryContextReset(check->kept);
 	check->rows = NIL;
+	check->searched_places = list_truncate(check->searched_places, 1);
 	check->searched = 0;
 	check->obstacles = NULL;
 }
@@ -499,11 +596,13 @@ kluster_conflict_key_check(KlusterConflictCheck *check)
 KlusterKeyCheck *
 kluster_copy_conflict_check(const KlusterConflictCheck *check)
 {
-	KlusterConflictCheck *copy = kluster_begin_conflict_check(check->relid, check->index);
+	KlusterConflictCheck *copy = kluster_begin_conflict_check(check->relid, check->own->index);
 	ListCell *cell;
 
 	foreach(cell, check->rows)
 		copy->rows = lappend(copy->rows, heap_copytuple(lfirst(cell)));
+	for_each_from(cell, check->searched_places, 1)
+		kluster_search_also(copy, ((const Place *) lfirst(cell))->index);
 	return &copy->check;
 }
 
@@ -516,10 +615,10 @@ first_conflict(KlusterConflictCheck *check, const KlusterIndexRow *row, const ch
 	KlusterIndexRow stored = {values, nulls};
 	char *found = NULL;
 
-	kluster_start_conflict_search(check->search, row, 1, locking);
-	while (next_stored(check, &stored, caller))
+	kluster_start_conflict_search(search_of(check, check->own), row, 1, locking);
+	while (next_stored(check, check->own, &stored, caller) != NULL)
 		if (found == NULL && conflict(check, &stored, row))
-			found = MemoryContextStrdup(caller, kluster_candidate_condition(check->search));
+			found = MemoryContextStrdup(caller, kluster_candidate_condition(check->own->search));
 	return found;
 }
 
@@ -536,5 +635,30 @@ kluster_find_conflict(KlusterConflictCheck *check, TupleTableSlot *slot, const c
 	found = first_conflict(check, &row, locking);
 	if (found != NULL && kluster_uses_snapshots() && first_conflict(check, &row, "") == NULL)
 		kluster_raise_concurrent_update();
+	return found;
+}
+
+TupleTableSlot *
+kluster_find_in_partition(KlusterConflictCheck *check, Oid index, const KlusterIndexRow *row,
+						  const char *locking, bool reads_all)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	Place *place = place_of(check, index, reads_all);
+	Datum values[INDEX_MAX_KEYS];
+	bool nulls[INDEX_MAX_KEYS];
+	KlusterIndexRow stored = {values, nulls};
+	TupleTableSlot *candidate;
+	TupleTableSlot *found = NULL;
+
+	kluster_start_conflict_search(search_of(check, place), row, 1, locking);
+	while ((candidate = next_stored(check, place, &stored, caller)) != NULL)
+	{
+		if (found != NULL || !conflict(check, &stored, row))
+			continue;
+		MemoryContextSwitchTo(caller);
+		found =
+			ExecCopySlot(MakeSingleTupleTableSlot(candidate->tts_tupleDescriptor, &TTSOpsVirtual), candidate);
+		found->tts_tableOid = IndexGetRelation(index, false);
+	}
 	return found;
 }

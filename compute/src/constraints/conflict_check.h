@@ -14,6 +14,7 @@
 #include "executor/tuptable.h"
 #include "utils/relcache.h"
 
+#include "constraints/conflict_search.h"
 #include "constraints/key_check.h"
 
 /* The values that a statement writes for one index. */
@@ -24,6 +25,22 @@ extern KlusterConflictCheck *kluster_begin_conflict_check(Oid relid, Oid index);
 
 /* Adds the values of a new or changed row; false if it can conflict with none. */
 extern bool kluster_add_conflicting(KlusterConflictCheck *check, TupleTableSlot *row);
+
+/* The values of a row, or of the added one with this number, in the current memory context. NULL if it can conflict with none. */
+extern KlusterIndexRow *kluster_values_in_index(KlusterConflictCheck *check, TupleTableSlot *row);
+extern KlusterIndexRow *kluster_added_values(const KlusterConflictCheck *check, int number);
+
+/* For a global key: also compares the added values with the rows in this index of another partition, until they are cleared. */
+extern void kluster_search_also(KlusterConflictCheck *check, Oid index);
+extern bool kluster_searches_others(const KlusterConflictCheck *check);
+
+/*
+ * A row of that partition with these values, in the current memory context; NULL if there is none. `locking`: such as " FOR SHARE", or "".
+ * `reads_all`: the row gets all its columns.
+ */
+extern TupleTableSlot *
+kluster_find_in_partition(KlusterConflictCheck *check, Oid index, const KlusterIndexRow *row,
+						  const char *locking, bool reads_all);
 
 extern void kluster_clear_conflict_check(KlusterConflictCheck *check);
 

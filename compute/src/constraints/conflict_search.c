@@ -19,6 +19,7 @@
 #include "table/mirrors.h"
 #include "table/options.h"
 #include "table/table_connection.h"
+#include "table/table_shape.h"
 #include "types/value.h"
 
 /* Rows per query. The condition for a span is long, and MySQL uses no index for too many ranges. */
@@ -40,9 +41,10 @@ struct KlusterConflictSearch
 	Oid relid;
 	uint32 shard;
 	KlusterKeySide side; /* with the columns that must be equal */
-	char *select;		 /* up to the condition */
-	List *sources;		 /* of Field */
-	List *identity;		 /* the same, behind them */
+	char *select;
+	char *from;		/* up to the condition */
+	List *sources;	/* of Field */
+	List *identity; /* the same, behind them */
 	TupleTableSlot *slot;
 
 	int count;		/* of the parts that narrow the search down */
@@ -55,6 +57,7 @@ struct KlusterConflictSearch
 
 	/* By columns of the table. */
 	KlusterCodec **codecs;
+	char **names; /* quoted */
 
 	KlusterResult *result;
 	char **fields;
@@ -117,26 +120,31 @@ static const char *
 choose_way(KlusterConflictSearch *search, Relation index, const IndexInfo *info)
 {
 	AttrNumber columns[INDEX_MAX_KEYS] = {0};
+	bool is_key = kluster_enforcer(index) == KLUSTER_BY_SHARD_KEY;
 
 	search->positions = palloc(sizeof(int) * index->rd_index->indnkeyatts);
-	if (try_index_column(search, index, info, KLUSTER_SORT_KEY) ||
-		try_index_column(search, index, info, KLUSTER_SPAN))
+	if (!is_key && (try_index_column(search, index, info, KLUSTER_SORT_KEY) ||
+					try_index_column(search, index, info, KLUSTER_SPAN)))
 	{
 		search->side = kluster_key_side(search->relid, columns, 0);
 		return search->column->name;
 	}
 	search->count = 0;
 	search->codecs = palloc(sizeof(KlusterCodec *) * index->rd_index->indnkeyatts);
+	search->names = palloc(sizeof(char *) * index->rd_index->indnkeyatts);
 	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
 	{
 		if (!is_equal_column(index, i))
 			continue;
 		columns[search->count] = index->rd_index->indkey.values[i];
 		search->codecs[search->count] = kluster_column_codec(search->relid, columns[search->count]);
+		search->names[search->count] = kluster_key_side(search->relid, &columns[search->count], 1).columns;
 		search->positions[search->count++] = i;
 	}
 	search->side = kluster_key_side(search->relid, columns, search->count);
-	return search->count > 0 ? RelationGetRelationName(index) : NULL;
+	if (search->count == 0)
+		return NULL;
+	return is_key ? kluster_remote_key_name(index) : RelationGetRelationName(index);
 }
 
 static List *
@@ -171,12 +179,8 @@ identity_of(Relation table)
 	return list_make1(number);
 }
 
-/*
- * Names the index, because MySQL would read a small table without it, and wait for rows with other values that other
- * transactions have written.
- */
 static char *
-select_text(const KlusterConflictSearch *search, const char *index)
+select_text(const KlusterConflictSearch *search)
 {
 	StringInfoData sql;
 	ListCell *cell;
@@ -191,24 +195,46 @@ select_text(const KlusterConflictSearch *search, const char *index)
 	foreach(cell, search->identity)
 		appendStringInfo(&sql, "%s%s", foreach_current_index(cell) == 0 ? "" : ",",
 						 ((const Field *) lfirst(cell))->name);
-	appendStringInfo(&sql, " FROM %s", search->side.table);
-	if (index != NULL)
-		appendStringInfo(&sql, " FORCE INDEX (%s) WHERE ", kluster_identifier(index));
 	return sql.data;
 }
 
+/*
+ * Names the index, because MySQL would read a small table without it, and wait for rows with other values that other
+ * transactions have written.
+ */
+static char *
+from_text(const KlusterConflictSearch *search, const char *index)
+{
+	return index == NULL
+			   ? psprintf(" FROM %s", search->side.table)
+			   : psprintf(" FROM %s FORCE INDEX (%s) WHERE ", search->side.table, kluster_identifier(index));
+}
+
+static Bitmapset *
+all_columns(Relation table)
+{
+	Bitmapset *columns = NULL;
+
+	for (int i = 0; i < RelationGetDescr(table)->natts; i++)
+		if (!TupleDescAttr(RelationGetDescr(table), i)->attisdropped)
+			columns = bms_add_member(columns, i + 1);
+	return columns;
+}
+
 KlusterConflictSearch *
-kluster_begin_conflict_search(Relation table, Relation index, const IndexInfo *info)
+kluster_begin_conflict_search(Relation table, Relation index, const IndexInfo *info, bool reads_all)
 {
 	KlusterConflictSearch *search = palloc0(sizeof(KlusterConflictSearch));
 
 	search->relid = RelationGetRelid(table);
 	search->shard = kluster_reading_shard(kluster_table(search->relid)->shard);
-	search->sources = fields_of(table, kluster_index_definition(index)->sources);
+	search->sources =
+		fields_of(table, reads_all ? all_columns(table) : kluster_index_definition(index)->sources);
 	search->identity = identity_of(table);
 	KLUSTER_ASSERT(search->identity != NIL);
 	search->slot = MakeSingleTupleTableSlot(CreateTupleDescCopy(RelationGetDescr(table)), &TTSOpsVirtual);
-	search->select = select_text(search, choose_way(search, index, info));
+	search->select = select_text(search);
+	search->from = from_text(search, choose_way(search, index, info));
 	return search;
 }
 
@@ -239,6 +265,17 @@ append_by_index_column(StringInfo sql, KlusterConflictSearch *search, const Klus
 	}
 }
 
+/* Without a list the shard can keep the statement prepared. */
+static void
+append_equalities(StringInfo sql, const KlusterConflictSearch *search, const KlusterIndexRow *row)
+{
+	for (int i = 0; i < search->count; i++)
+	{
+		appendStringInfo(sql, "%s%s = ", i == 0 ? "" : " AND ", search->names[i]);
+		kluster_append_value(sql, search->codecs[i], row->values[search->positions[i]]);
+	}
+}
+
 static void
 append_by_columns(StringInfo sql, const KlusterConflictSearch *search, const KlusterIndexRow *rows, int count)
 {
@@ -256,6 +293,19 @@ append_by_columns(StringInfo sql, const KlusterConflictSearch *search, const Klu
 }
 
 void
+kluster_append_conflict_rows(StringInfo sql, KlusterConflictSearch *search, const KlusterIndexRow *rows,
+							 int count)
+{
+	appendStringInfoString(sql, search->from);
+	if (search->column != NULL)
+		append_by_index_column(sql, search, rows, count);
+	else if (count == 1)
+		append_equalities(sql, search, rows);
+	else if (search->count > 0)
+		append_by_columns(sql, search, rows, count);
+}
+
+void
 kluster_start_conflict_search(KlusterConflictSearch *search, const KlusterIndexRow *rows, int count,
 							  const char *locking)
 {
@@ -263,10 +313,7 @@ kluster_start_conflict_search(KlusterConflictSearch *search, const KlusterIndexR
 
 	initStringInfo(&sql);
 	appendStringInfoString(&sql, search->select);
-	if (search->column != NULL)
-		append_by_index_column(&sql, search, rows, count);
-	else if (search->count > 0)
-		append_by_columns(&sql, search, rows, count);
+	kluster_append_conflict_rows(&sql, search, rows, count);
 	appendStringInfoString(&sql, locking);
 	search->result = kluster_query(kluster_connection_for(search->relid, search->shard,
 														  *locking != '\0' ? KLUSTER_WRITE : KLUSTER_READ),

@@ -10,6 +10,7 @@
 #include "postgres.h"
 
 #include "executor/tuptable.h"
+#include "lib/stringinfo.h"
 #include "nodes/execnodes.h"
 #include "utils/relcache.h"
 
@@ -22,18 +23,22 @@ typedef struct KlusterIndexRow
 
 typedef struct KlusterConflictSearch KlusterConflictSearch;
 
-/* In the current memory context, with the names that the shard has now. */
+/* In the current memory context, with the names that the shard has now. `reads_all`: the rows get all their columns. */
 extern KlusterConflictSearch *
-kluster_begin_conflict_search(Relation table, Relation index, const IndexInfo *info);
+kluster_begin_conflict_search(Relation table, Relation index, const IndexInfo *info, bool reads_all);
 
 /* The most rows for kluster_start_conflict_search(). */
 extern int kluster_conflicts_at_once(const KlusterConflictSearch *search);
+
+/* Appends " FROM ... WHERE ..." for the rows that can conflict with these. */
+extern void kluster_append_conflict_rows(StringInfo sql, KlusterConflictSearch *search,
+										 const KlusterIndexRow *rows, int count);
 
 /* `locking`: such as " FOR SHARE", or "". The current memory context must last until the end of the rows. */
 extern void kluster_start_conflict_search(KlusterConflictSearch *search, const KlusterIndexRow *rows,
 										  int count, const char *locking);
 
-/* The next row, with only the columns that the index reads, in the current memory context; NULL at the end. */
+/* The next row, perhaps with only the columns that the index reads, in the current memory context; NULL at the end. */
 extern TupleTableSlot *kluster_next_conflict_candidate(KlusterConflictSearch *search);
 
 /* The MySQL condition that identifies this row. */

@@ -20,6 +20,8 @@
 #include "base/compat.h"
 #include "constraints/deferred_key.h"
 #include "constraints/deferred_trigger.h"
+#include "constraints/whole_names.h"
+#include "table/part.h"
 
 /* A call of a trigger that waits for the commit. */
 typedef struct Firing
@@ -49,11 +51,13 @@ static void
 call(TriggerData *data)
 {
 	LOCAL_FCINFO(arguments, 0);
+	Oid table =
+		data->tg_trigger->tgisclone ? kluster_table_of_part(RelationGetRelid(data->tg_relation)) : InvalidOid;
 	FmgrInfo function;
 
 	fmgr_info(data->tg_trigger->tgfoid, &function);
 	InitFunctionCallInfoData(*arguments, &function, 0, InvalidOid, (Node *) data, NULL);
-	(void) FunctionCallInvoke(arguments);
+	(void) (OidIsValid(table) ? kluster_call_for_table(arguments, table) : FunctionCallInvoke(arguments));
 }
 
 static Datum

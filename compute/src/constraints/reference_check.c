@@ -19,6 +19,7 @@
 #include "constraints/violation.h"
 #include "read/locking/locker.h"
 #include "read/snapshot_rows.h"
+#include "table/part.h"
 #include "table/table_shape.h"
 
 static int
@@ -170,6 +171,10 @@ raise_violation(const KlusterReference *reference, const KlusterKeyRow *row, boo
 	Relation relation = table_open(reference->key->relid, AccessShareLock);
 	const char *table = RelationGetRelationName(relation);
 	bool restricted = restricts && KLUSTER_NAMES_RESTRICT;
+	Oid whole = reference->at_referenced ? kluster_table_of_part(reference->changed) : InvalidOid;
+	Oid parent =
+		OidIsValid(whole) ? kluster_read_foreign_key_entry(reference->constraint)->parent : InvalidOid;
+	const char *name = OidIsValid(parent) ? get_constraint_name(parent) : reference->name;
 
 	if (reference->at_referenced)
 		ereport(
@@ -177,11 +182,11 @@ raise_violation(const KlusterReference *reference, const KlusterKeyRow *row, boo
 			(errcode(restricted ? ERRCODE_RESTRICT_VIOLATION : ERRCODE_FOREIGN_KEY_VIOLATION),
 			 errmsg(
 				 "update or delete on table \"%s\" violates %sforeign key constraint \"%s\" on table \"%s\"",
-				 get_rel_name(reference->changed), restricted ? "RESTRICT setting of " : "", reference->name,
-				 table),
+				 get_rel_name(OidIsValid(parent) ? whole : reference->changed),
+				 restricted ? "RESTRICT setting of " : "", name, table),
 			 errdetail("%s is %sreferenced from table \"%s\".", describe(reference, row),
 					   restricted ? "" : "still ", table),
-			 errtableconstraint(relation, reference->name)));
+			 errtableconstraint(relation, name)));
 	ereport(ERROR, (errcode(ERRCODE_FOREIGN_KEY_VIOLATION),
 					errmsg("insert or update on table \"%s\" violates foreign key constraint \"%s\"", table,
 						   reference->name),

@@ -3,9 +3,11 @@
  */
 #include "postgres.h"
 
+#include "utils/memutils.h"
 #include "utils/rel.h"
 
 #include "constraints/deferred_key.h"
+#include "constraints/global_probe.h"
 #include "constraints/written_keys.h"
 
 /* A statement keeps about this number of values in memory, unless it stores duplicates. */
@@ -57,6 +59,29 @@ kluster_add_written_keys(const List *keys, TupleTableSlot *row)
 	}
 }
 
+static bool
+is_changed(const KlusterDeferrableKey *key, const Bitmapset *changed)
+{
+	for (int i = 0; i < key->count; i++)
+		if (bms_is_member(key->columns[i], changed))
+			return true;
+	return false;
+}
+
+void
+kluster_add_changed_keys(const List *keys, TupleTableSlot *row, const Bitmapset *changed)
+{
+	const ListCell *cell;
+
+	foreach(cell, keys)
+	{
+		KlusterWrittenKey *written = lfirst(cell);
+
+		if (!OidIsValid(written->key->global) || is_changed(written->key, changed))
+			written->count += kluster_add_conflicting(written->check, row) ? 1 : 0;
+	}
+}
+
 void
 kluster_check_former_keys(const List *keys, TupleTableSlot *before, const Bitmapset *changed)
 {
@@ -65,11 +90,9 @@ kluster_check_former_keys(const List *keys, TupleTableSlot *before, const Bitmap
 	foreach(cell, keys)
 	{
 		const KlusterWrittenKey *written = lfirst(cell);
-		bool is_changed = false;
 
-		for (int i = 0; i < written->key->count; i++)
-			is_changed |= bms_is_member(written->key->columns[i], changed);
-		if (is_changed && !written->key->deferrable && written->count > 0)
+		if (is_changed(written->key, changed) && !written->key->deferrable &&
+			!written->key->is_unique_at_shard && written->count > 0)
 			kluster_check_former_row(written->check, before);
 	}
 }
@@ -83,11 +106,99 @@ kluster_must_skip(const List *keys, const List *arbiters, TupleTableSlot *row)
 	{
 		const KlusterWrittenKey *written = lfirst(cell);
 
-		if ((arbiters == NIL || list_member_oid(arbiters, written->key->index)) &&
+		if (!written->key->is_unique_at_shard &&
+			(arbiters == NIL || list_member_oid(arbiters, written->key->index)) &&
 			kluster_find_conflict(written->check, row, " FOR SHARE") != NULL)
 			return true;
 	}
 	return false;
+}
+
+/* Values of global keys that are asked for together. */
+typedef struct Batch
+{
+	MemoryContext context;
+	List *probes;
+	List *owners; /* for each probe the KlusterWrittenKeys of its rows */
+	int rows;
+} Batch;
+
+static void
+ask(Batch *batch)
+{
+	ListCell *probe;
+	ListCell *owners;
+	ListCell *owner;
+	ListCell *doubt;
+
+	kluster_probe_keys(batch->probes, " FOR SHARE");
+	forboth(probe, batch->probes, owners, batch->owners)
+		foreach(owner, (List *) lfirst(owners))
+			foreach(doubt, ((const KlusterKeyProbe *) lfirst(probe))->doubts)
+				kluster_search_also(((KlusterWrittenKey *) lfirst(owner))->check, lfirst_oid(doubt));
+	MemoryContextReset(batch->context);
+	*batch = (Batch){batch->context};
+}
+
+static void
+add_to_batch(Batch *batch, KlusterWrittenKey *written, int number)
+{
+	KlusterKeyProbe *probe = batch->probes == NIL ? NULL : llast(batch->probes);
+
+	if (probe == NULL || probe->global != written->key->global)
+	{
+		probe = palloc0(sizeof(KlusterKeyProbe));
+		probe->global = written->key->global;
+		batch->probes = lappend(batch->probes, probe);
+		batch->owners = lappend(batch->owners, NIL);
+	}
+	probe->rows = lappend(probe->rows, kluster_added_values(written->check, number));
+	probe->homes = lappend_oid(probe->homes, written->key->index);
+	llast(batch->owners) = list_append_unique_ptr(llast(batch->owners), written);
+	if (++batch->rows == KLUSTER_PROBED_ROWS)
+		ask(batch);
+}
+
+/* Lets the checks of global keys also search the partitions that may have their values. */
+static void
+probe_other_partitions(const List *keys)
+{
+	Batch batch = {NULL};
+	MemoryContext caller;
+	List *globals = NIL;
+	const ListCell *global;
+	const ListCell *cell;
+
+	foreach(cell, keys)
+	{
+		const KlusterWrittenKey *written = lfirst(cell);
+
+		if (written->count > 0 && OidIsValid(written->key->global))
+			globals = list_append_unique_oid(globals, written->key->global);
+	}
+	if (globals == NIL)
+		return;
+	batch.context =
+		AllocSetContextCreate(CurrentMemoryContext, "kluster probed keys", ALLOCSET_DEFAULT_SIZES);
+	caller = MemoryContextSwitchTo(batch.context);
+	foreach(global, globals)
+		foreach(cell, keys)
+		{
+			KlusterWrittenKey *written = lfirst(cell);
+
+			for (int i = 0; written->key->global == lfirst_oid(global) && i < written->count; i++)
+				add_to_batch(&batch, written, i);
+		}
+	ask(&batch);
+	MemoryContextSwitchTo(caller);
+	MemoryContextDelete(batch.context);
+}
+
+static bool
+needs_search(const KlusterWrittenKey *written)
+{
+	return written->count > 0 &&
+		   (!written->key->is_unique_at_shard || kluster_searches_others(written->check));
 }
 
 static void
@@ -116,17 +227,19 @@ kluster_has_many_written_keys(const List *keys)
 void
 kluster_forget_unique_keys(const List *keys)
 {
+	List *undecided = NIL;
 	const ListCell *cell;
 
 	foreach(cell, keys)
+		if (!((const KlusterWrittenKey *) lfirst(cell))->has_duplicates)
+			undecided = lappend(undecided, lfirst(cell));
+	probe_other_partitions(undecided);
+	foreach(cell, undecided)
 	{
 		KlusterWrittenKey *written = lfirst(cell);
-		KlusterKeyCheck *check;
+		KlusterKeyCheck *check = kluster_conflict_key_check(written->check);
 
-		if (written->count == 0 || written->has_duplicates)
-			continue;
-		check = kluster_conflict_key_check(written->check);
-		if (check->finds(check))
+		if (needs_search(written) && check->finds(check))
 			written->has_duplicates = true;
 		else
 			clear(written);
@@ -138,11 +251,12 @@ kluster_check_written_keys(const List *keys)
 {
 	const ListCell *cell;
 
+	probe_other_partitions(keys);
 	foreach(cell, keys)
 	{
 		KlusterWrittenKey *written = lfirst(cell);
 
-		if (written->count > 0)
+		if (needs_search(written))
 			kluster_check_written_key(written);
 		clear(written);
 	}

@@ -30,6 +30,9 @@ extern List *kluster_begin_written_keys(Relation relation, const AttrNumber *col
  */
 extern void kluster_add_written_keys(const List *keys, TupleTableSlot *row);
 
+/* The same for an UPDATE. Other partitions need not be asked for values that have stayed. `changed`: attribute numbers. */
+extern void kluster_add_changed_keys(const List *keys, TupleTableSlot *row, const Bitmapset *changed);
+
 /* Before that, for an UPDATE: a constraint that is not deferrable has refused earlier rows that conflict with the former one. */
 extern void kluster_check_former_keys(const List *keys, TupleTableSlot *before, const Bitmapset *changed);
 
@@ -41,11 +44,11 @@ extern void kluster_forget_unique_keys(const List *keys);
 
 /*
  * For ON CONFLICT DO NOTHING: does one of the constraints forbid the new row? `arbiters`: the indexes of the constraints
- * that count; NIL: all.
+ * that count; NIL: all. Only the rows of the table itself count, and not those of other partitions.
  */
 extern bool kluster_must_skip(const List *keys, const List *arbiters, TupleTableSlot *row);
 
-/* Call it at the end of the statement, when all rows are stored. */
+/* Call it at the end of the statement, when all rows are stored, with the keys of all its tables. */
 extern void kluster_check_written_keys(const List *keys);
 
 #endif

@@ -15,6 +15,7 @@
 #include "base/index_parts.h"
 #include "index/index_definition.h"
 #include "table/deferrable_key.h"
+#include "table/global_key.h"
 #include "table/keys/key_form.h"
 #include "table/table_shape.h"
 
@@ -31,6 +32,14 @@ is_initially_deferred(Oid constraint)
 	return deferred;
 }
 
+static Oid
+global_of(Relation index)
+{
+	return index->rd_index->indisunique && index->rd_rel->relispartition
+			   ? kluster_global_index(RelationGetRelid(index))
+			   : InvalidOid;
+}
+
 static KlusterDeferrableKey *
 read_key(Relation index)
 {
@@ -43,6 +52,8 @@ read_key(Relation index)
 	key->name = pstrdup(RelationGetRelationName(index));
 	key->deferrable = !index->rd_index->indimmediate;
 	key->deferred = key->deferrable && is_initially_deferred(key->constraint);
+	key->global = global_of(index);
+	key->is_unique_at_shard = kluster_enforcer(index) != KLUSTER_BY_COMPUTE_NODE;
 	key->excludes = index->rd_index->indisexclusion;
 	key->has_expressions = kluster_index_expressions(index) != NIL || kluster_index_predicate(index) != NIL ||
 						   index->rd_index->indnullsnotdistinct;
@@ -62,7 +73,7 @@ kluster_deferrable_keys(Relation relation)
 	{
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 
-		if (kluster_enforcer(index) == KLUSTER_BY_COMPUTE_NODE)
+		if (kluster_enforcer(index) == KLUSTER_BY_COMPUTE_NODE || OidIsValid(global_of(index)))
 			keys = lappend(keys, read_key(index));
 		index_close(index, AccessShareLock);
 	}

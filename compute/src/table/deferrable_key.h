@@ -5,6 +5,7 @@
  *   commit, MySQL checks a unique key after each row. So MySQL has an ordinary index instead.
  * - Unique indexes for whose equality there is no digest, as with a collation that is not deterministic.
  * - Exclusion constraints.
+ * - Unique indexes of partitions whose values must not be in other partitions either (global_key.h).
  *
  * constraints/conflict_check.h checks them.
  */
@@ -27,8 +28,10 @@ typedef struct KlusterDeferrableKey
 	bool excludes;		  /* an exclusion constraint */
 	bool has_expressions; /* or a condition, or NULLS NOT DISTINCT */
 	int count;
-	AttrNumber *columns; /* also those in its expressions and its condition */
-	bool deferred;		 /* unless SET CONSTRAINTS says otherwise */
+	AttrNumber *columns;	 /* also those in its expressions and its condition */
+	bool deferred;			 /* unless SET CONSTRAINTS says otherwise */
+	Oid global;				 /* kluster_global_index() */
+	bool is_unique_at_shard; /* so only the other partitions are left to check */
 } KlusterDeferrableKey;
 
 /* The KlusterDeferrableKeys of a table whose MySQL table is managed; NIL for other tables. */

@@ -14,6 +14,7 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "catalog/namespace.h"
+#include "catalog/pg_attribute.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_collation.h"
 #include "catalog/pg_depend.h"
@@ -42,6 +43,7 @@
 #include "table/layer.h"
 #include "table/part.h"
 #include "table/partition_shard.h"
+#include "table/shown/dumped_table.h"
 #include "table/table_shape.h"
 
 #define PROGRAM "pg_dump"
@@ -260,14 +262,38 @@ kluster_dumped_bounds(PG_FUNCTION_ARGS)
 	return CStringGetTextDatum(psprintf("%s " KLUSTER_DUMPED_PART, TextDatumGetCString(PG_GETARG_DATUM(1))));
 }
 
-/* Passes the parameters and the bounds of relations through the two functions above. */
+/* NULL unless it is format_type(..., atttypmod), which pg_dump writes into CREATE TABLE. */
+static Node *
+dumped_type(Node *node, const Query *query)
+{
+	Var *column = is_funcclause(node) && castNode(FuncExpr, node)->funcid == F_FORMAT_TYPE
+					  ? lsecond(castNode(FuncExpr, node)->args)
+					  : NULL;
+	Var *number;
+
+	if (column == NULL || !IsA(column, Var) || column->varattno != Anum_pg_attribute_atttypmod ||
+		rt_fetch(column->varno, query->rtable)->relid != AttributeRelationId ||
+		!OidIsValid(kluster_dumped_type_function()))
+		return NULL;
+	number = kluster_sibling_oid(column, Anum_pg_attribute_attnum);
+	number->vartype = INT2OID;
+	return (Node *) makeFuncExpr(kluster_dumped_type_function(), TEXTOID,
+								 list_make3(kluster_sibling_oid(column, Anum_pg_attribute_attrelid), number,
+											node),
+								 exprCollation(node), exprCollation(node), COERCE_EXPLICIT_CALL);
+}
+
+/* Passes the parameters and the bounds of relations, and the types of columns, through the functions above. */
 static Node *
 as_dumped(Node *node, void *query)
 {
 	bool is_text = is_funcclause(node) && castNode(FuncExpr, node)->funcid == F_PG_GET_EXPR_PG_NODE_TREE_OID;
 	Var *column = is_text ? linitial(castNode(FuncExpr, node)->args) : (Var *) node;
+	Node *type = dumped_type(node, query);
 	Oid function;
 
+	if (type != NULL)
+		return type;
 	if (column == NULL || !IsA(column, Var) ||
 		column->varattno != (is_text ? Anum_pg_class_relpartbound : Anum_pg_class_reloptions) ||
 		rt_fetch(column->varno, ((Query *) query)->rtable)->relid != RelationRelationId)
@@ -337,7 +363,8 @@ reads_sharded_table(const Query *query)
 {
 	const RangeTblEntry *entry = list_length(query->rtable) == 1 ? linitial(query->rtable) : NULL;
 
-	return entry != NULL && entry->rtekind == RTE_RELATION && !entry->inh && kluster_is_sharded(entry->relid);
+	return entry != NULL && entry->rtekind == RTE_RELATION &&
+		   (entry->inh ? kluster_is_dumped_whole(entry->relid) : kluster_is_sharded(entry->relid));
 }
 
 /* The queries of pg_dump for catalogs that show tables of the extension, and those of the extension for these tables. */

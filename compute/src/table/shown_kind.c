@@ -43,6 +43,7 @@
 #include "table/dump.h"
 #include "table/foreign_key.h"
 #include "table/part.h"
+#include "table/shown/dumped_table.h"
 #include "table/shown/shown_event.h"
 #include "table/shown/shown_function.h"
 #include "table/shown/shown_index.h"
@@ -71,9 +72,15 @@ kluster_shown_kind(PG_FUNCTION_ARGS)
 	Oid relid = PG_GETARG_OID(0);
 	char kind = PG_GETARG_CHAR(1);
 
-	if (kind == RELKIND_FOREIGN_TABLE && (kluster_is_sharded(relid) || kluster_is_dropped_table(relid)))
+	if (kind == RELKIND_FOREIGN_TABLE && kluster_is_dump() &&
+		kluster_is_dumped_whole(kluster_table_of_part(relid)))
+		kind = HIDDEN_KIND;
+	else if (kind == RELKIND_PARTITIONED_TABLE && kluster_is_dumped_whole(relid))
 		kind = RELKIND_RELATION;
-	else if (kind == RELKIND_PARTITIONED_INDEX && kluster_is_sharded(IndexGetRelation(relid, true)))
+	else if (kind == RELKIND_FOREIGN_TABLE && (kluster_is_sharded(relid) || kluster_is_dropped_table(relid)))
+		kind = RELKIND_RELATION;
+	else if (kind == RELKIND_PARTITIONED_INDEX && (kluster_is_sharded(IndexGetRelation(relid, true)) ||
+												   kluster_is_dumped_whole(IndexGetRelation(relid, true))))
 		kind = RELKIND_INDEX;
 	else if (kind == RELKIND_SEQUENCE && is_hidden_sequence(relid))
 		kind = HIDDEN_KIND;

@@ -20,6 +20,8 @@
 #include "read/row_digest.h"
 #include "table/keys/key_form.h"
 #include "write/changed_rows.h"
+#include "write/global_insert.h"
+#include "write/row_movement.h"
 #include "write/sending/deferral.h"
 #include "read/deparse.h"
 #include "read/system_column.h"
@@ -243,6 +245,7 @@ void
 kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *target)
 {
 	prepare_conflicts(modify, plan, target);
+	kluster_prepare_global_keys(modify, plan);
 	if (plan != NULL && plan->operation == CMD_INSERT && modify->upsert == NULL && modify->references != NIL)
 		modify->early = kluster_take_early_triggers(target);
 	kluster_begin_stored_rows(modify);
@@ -252,8 +255,8 @@ kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *
 	 * Rows are not collected if there are triggers, which must see the earlier rows, or if conflicts must be
 	 * counted.
 	 */
-	modify->collects =
-		!modify->has_triggers && modify->conflicts == NULL && (plan == NULL || plan->operation == CMD_INSERT);
+	modify->collects = !modify->has_triggers && modify->conflicts == NULL && modify->settled_keys == NIL &&
+					   (plan == NULL || plan->operation == CMD_INSERT);
 	modify->first =
 		MakeSingleTupleTableSlot(CreateTupleDescCopy(RelationGetDescr(modify->relation)), &TTSOpsVirtual);
 	modify->sent =
@@ -302,8 +305,9 @@ kluster_batch_rows(ResultRelInfo *target)
 	TriggerDesc *triggers = target->ri_TrigDesc;
 	KlusterModify *modify = target->ri_FdwState;
 
-	if ((modify != NULL && modify->upsert != NULL) || target->ri_onConflict != NULL ||
-		target->ri_projectReturning != NULL || target->ri_WithCheckOptions != NIL ||
+	if ((modify != NULL && (modify->upsert != NULL || modify->settled_keys != NIL)) ||
+		target->ri_onConflict != NULL || target->ri_projectReturning != NULL ||
+		target->ri_WithCheckOptions != NIL ||
 		(triggers != NULL && (triggers->trig_insert_before_row || triggers->trig_insert_after_row)))
 		return 1;
 	/*
@@ -447,7 +451,7 @@ append_row(KlusterModify *modify, StringInfo start, TupleTableSlot *slot)
 	appendStringInfoChar(out, ')');
 	add_search(modify, slot);
 	add_conditions(modify, slot);
-	kluster_add_written_keys(modify->written_keys, slot);
+	kluster_add_written_keys(modify->is_revocable ? modify->later_keys : modify->written_keys, slot);
 	if (!logs_when_stored(modify))
 		kluster_log_change(modify->references, NULL, slot);
 	modify->rows++;
@@ -485,6 +489,7 @@ kluster_send_rows(KlusterModify *modify)
 		.row = modify->rows == 1 ? modify->first : NULL,
 		.conflicts = modify->conflicts,
 		.rows = modify->rows,
+		.is_revocable = modify->is_revocable,
 		.references = modify->references,
 	};
 
@@ -493,7 +498,7 @@ kluster_send_rows(KlusterModify *modify)
 		kluster_before_change(modify);
 	if (modify->rows > 0 && modify->defers)
 		kluster_defer(modify->estate, &change);
-	else if (modify->rows > 0 && modify->conflicts != NULL)
+	else if (modify->rows > 0 && (modify->conflicts != NULL || modify->is_revocable))
 		stored = kluster_change(&change);
 	else if (modify->rows > 0)
 	{
@@ -514,8 +519,8 @@ kluster_send_rows(KlusterModify *modify)
 	return stored;
 }
 
-uint64
-kluster_insert_row(KlusterModify *modify, TupleTableSlot *row)
+static uint64
+send_row(KlusterModify *modify, TupleTableSlot *row)
 {
 	uint64 stored;
 
@@ -539,6 +544,7 @@ send_locking(KlusterModify *modify, bool is_attempt)
 		.locks_duplicate = !is_attempt,
 		.arbiters = modify->conflicts->keys,
 		.is_attempt = is_attempt,
+		.is_revocable = modify->is_revocable,
 	};
 	uint64 stored;
 
@@ -553,11 +559,45 @@ send_locking(KlusterModify *modify, bool is_attempt)
 	return stored;
 }
 
-uint64
-kluster_claim_row(KlusterModify *modify, TupleTableSlot *row)
+static uint64
+send_claim(KlusterModify *modify, TupleTableSlot *row)
 {
 	append_row(modify, &modify->claim, row);
 	return send_locking(modify, false);
+}
+
+static uint64
+store_single(KlusterModify *modify, TupleTableSlot *row, uint64 (*send)(KlusterModify *, TupleTableSlot *))
+{
+	MemoryContext caller;
+	uint64 stored;
+	int attempt = 0;
+
+	modify->rival = NULL;
+	if (modify->settled_keys != NIL)
+		kluster_before_change(modify);
+	if (modify->settled_keys == NIL || modify->defers)
+		return send(modify, row);
+	caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
+	modify->is_revocable = true;
+	do
+		stored = send(modify, row);
+	while (stored > 0 && !kluster_keep_new_row(modify, row, attempt++) && modify->rival == NULL);
+	modify->is_revocable = false;
+	MemoryContextSwitchTo(caller);
+	return modify->rival == NULL ? stored : 0;
+}
+
+uint64
+kluster_insert_row(KlusterModify *modify, TupleTableSlot *row)
+{
+	return store_single(modify, row, send_row);
+}
+
+uint64
+kluster_claim_row(KlusterModify *modify, TupleTableSlot *row)
+{
+	return store_single(modify, row, send_claim);
 }
 
 static bool
@@ -600,7 +640,8 @@ is_excluded(KlusterModify *modify, TupleTableSlot *slot)
 		return false;
 	kluster_before_change(modify);
 	caller = MemoryContextSwitchTo(modify->scratch);
-	excluded = kluster_must_skip(modify->written_keys, modify->arbiters, slot);
+	excluded = kluster_must_skip(modify->written_keys, modify->arbiters, slot) ||
+			   kluster_find_rival(modify, slot) != NULL;
 	MemoryContextSwitchTo(caller);
 	MemoryContextReset(modify->scratch);
 	return excluded;
@@ -652,10 +693,37 @@ store_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot)
 	return slot;
 }
 
+/* A BEFORE trigger may have changed the distribution column. PostgreSQL goes on with the part that it has chosen before. */
+static TupleTableSlot *
+store_in_right_part(EState *estate, ResultRelInfo *target, TupleTableSlot *slot)
+{
+	KlusterModify *modify = kluster_inserter(target);
+	MemoryContext caller;
+	TupleTableSlot *row = slot;
+	TupleTableSlot *stored;
+	ResultRelInfo *part;
+
+	if (target->ri_TrigDesc == NULL || !target->ri_TrigDesc->trig_insert_before_row)
+		return store_row(estate, target, slot);
+	part = kluster_other_part(modify->owner, target, &row);
+	if (part == NULL)
+		return store_row(estate, target, slot);
+	stored = store_row(estate, part, row);
+	if (modify->upsert != NULL && modify->upsert->has_insert_triggers)
+		target->ri_TrigDesc->trig_insert_after_row = stored == row;
+	if (stored == NULL)
+		return NULL;
+	kluster_note_stored(kluster_inserter(part), stored);
+	caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(estate));
+	stored = stored == row ? slot : kluster_row_for(target, stored);
+	MemoryContextSwitchTo(caller);
+	return stored;
+}
+
 TupleTableSlot *
 kluster_insert(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, TupleTableSlot *plan_slot)
 {
-	TupleTableSlot *stored = store_row(estate, target, slot);
+	TupleTableSlot *stored = store_in_right_part(estate, target, slot);
 	TupleTableSlot *returned;
 
 	kluster_inserter(target)->proposal = NULL;

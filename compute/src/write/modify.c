@@ -118,6 +118,7 @@ kluster_new_modify(EState *estate, ResultRelInfo *target, List *columns)
 	modify->outer = kluster_outer_modifies(estate, RelationGetRelid(modify->relation));
 	modify->running_in = GetCurrentSubTransactionId();
 	kluster_take_after_triggers(estate, target);
+	kluster_take_before_triggers(estate, target);
 	kluster_begin_changing(estate);
 	return modify;
 }
@@ -330,6 +331,25 @@ log_references(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pla
 	kluster_log_change(logs, &before, after);
 }
 
+/* `row`: the copy of `slot` for the other part. PostgreSQL fires the triggers for UPDATE. */
+static TupleTableSlot *
+move_to_part(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot, TupleTableSlot *plan_slot,
+			 ResultRelInfo *part, TupleTableSlot *row)
+{
+	HeapTupleData before = {0};
+
+	if (modify->early != NULL || modify->references != NIL)
+		before = kluster_former_row(modify, target, plan_slot);
+	if (!change_row(modify, target, plan_slot, NULL))
+		return NULL;
+	kluster_queue_early_triggers(modify->early, modify->owner, target, &before, slot);
+	kluster_store_updated(modify, target, part, row);
+	kluster_capture_change(modify, target, plan_slot, slot);
+	kluster_log_move(modify->references, &before, slot,
+					 RelationGetRelid(target->ri_RootResultRelInfo->ri_RelationDesc));
+	return slot;
+}
+
 /*
  * Moves a row that now belongs to another partition. For triggers this is a DELETE and an INSERT, and no UPDATE except for
  * those that run before it.
@@ -339,8 +359,12 @@ move_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot, Tup
 {
 	TriggerDesc *triggers = target->ri_TrigDesc;
 	HeapTupleData before = {0};
+	TupleTableSlot *row = slot;
+	ResultRelInfo *part = kluster_other_part(modify->owner, target, &row);
 	bool is_stored;
 
+	if (part != NULL)
+		return move_to_part(modify, target, slot, plan_slot, part, row);
 	if (triggers != NULL || modify->references != NIL)
 		before = kluster_former_row(modify, target, plan_slot);
 	if (triggers != NULL)
@@ -372,7 +396,7 @@ check_indexes(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan
 		kluster_pass_guards(modify->guards, after, changed, modify->estate);
 	if (!kluster_has_inner_changes(modify))
 		kluster_check_former_keys(modify->written_keys, target->ri_oldTupleSlot, changed);
-	kluster_add_written_keys(modify->written_keys, after);
+	kluster_add_changed_keys(modify->written_keys, after, changed);
 	MemoryContextSwitchTo(caller);
 }
 
@@ -448,8 +472,10 @@ kluster_end_modify(EState *estate, ResultRelInfo *target)
 {
 	KLUSTER_ASSERT(!kluster_has_turns_left(estate));
 	/* Only needed for COPY; otherwise everything was sent already. */
-	if (target->ri_FdwState != NULL)
-		kluster_finish_changes(estate);
+	if (target->ri_FdwState == NULL)
+		return;
+	kluster_finish_changes(estate);
+	kluster_end_routing(((KlusterModify *) target->ri_FdwState)->owner);
 }
 
 void

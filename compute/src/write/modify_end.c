@@ -144,6 +144,7 @@ kluster_await_rows(EState *estate)
 void
 kluster_finish_changes(EState *estate)
 {
+	List *keys = NIL;
 	dlist_iter at;
 
 	kluster_check_pending(estate);
@@ -157,8 +158,10 @@ kluster_finish_changes(EState *estate)
 		if (modify->estate != estate)
 			continue;
 		modify->running_in = InvalidSubTransactionId;
-		kluster_check_written_keys(modify->written_keys);
+		keys = list_concat(keys, modify->written_keys);
 	}
+	kluster_check_written_keys(keys);
+	list_free(keys);
 	kluster_enforce_references(estate);
 }
 

@@ -42,12 +42,17 @@ typedef struct KlusterModify
 	StringInfoData insert; /* INSERT INTO ... VALUES */
 	StringInfoData claim;  /* the same for kluster_claim_row() */
 	StringInfoData statement;
-	List *written_keys;			 /* constraints of which the compute node checks the rows (written_keys.h) */
-	List *references;			 /* logs for its foreign keys (reference_log.h) */
-	List *guards;				 /* index_guard.h */
-	TriggerDesc *early;			 /* triggers that come before the actions of foreign keys (after_trigger.h) */
-	List *outer;				 /* kluster_outer_modifies() */
-	HTAB *inner;				 /* inner_changes.h; NULL: none */
+	List *written_keys; /* constraints of which the compute node checks the rows (written_keys.h) */
+	List *settled_keys; /* those of them that are checked right after each new row (global_insert.h) ... */
+	List *later_keys;	/* ... and those that such a row leaves to the end */
+	bool has_global_arbiter;
+	bool is_revocable;	   /* the row that is being sent */
+	TupleTableSlot *rival; /* in another partition, for which the last new row was taken back; NULL: none */
+	List *references;	   /* logs for its foreign keys (reference_log.h) */
+	List *guards;		   /* index_guard.h */
+	TriggerDesc *early;	   /* triggers that come before the actions of foreign keys (after_trigger.h) */
+	List *outer;		   /* kluster_outer_modifies() */
+	HTAB *inner;		   /* inner_changes.h; NULL: none */
 	SubTransactionId running_in; /* InvalidSubTransactionId: it has changed all its rows */
 	KlusterIdentity *identity;
 	struct KlusterCandidates
@@ -62,8 +67,9 @@ typedef struct KlusterModify
 	ModifyTableState *state; /* NULL for COPY and rows that are routed */
 	ModifyTableState *owner; /* the same, but never NULL */
 	struct KlusterModify
-		*inserter;		 /* for rows that UPDATE moves into this table while it also updates it; NULL: none */
-	bool returns_header; /* kluster_returns_header() */
+		*inserter; /* for rows that UPDATE moves into this table while it also updates it; NULL: none */
+	struct KlusterModify *mover; /* the same for the rows of ON CONFLICT DO UPDATE */
+	bool returns_header;		 /* kluster_returns_header() */
 	bool scans_started;
 	bool defers;			  /* changes wait for the end of the statement (deferral.h) */
 	bool has_triggers;		  /* they may look at the table, so new rows are not collected */
@@ -104,7 +110,7 @@ extern KlusterModify *kluster_inserter(ResultRelInfo *target);
 
 /*
  * Sends a single row, not as a part of a batch. Returns 1 if it was stored, 0 if it conflicts with an
- * existing row.
+ * existing row, which may be `rival`.
  */
 extern uint64 kluster_insert_row(KlusterModify *modify, TupleTableSlot *row);
 

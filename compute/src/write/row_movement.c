@@ -1,12 +1,11 @@
 /*
- * row_movement.c: UPDATE that moves a row to another partition.
+ * row_movement.c: changes that bring a row into another partition.
  *
  * PostgreSQL itself moves rows only between its own tables. But it also finds the right partition for a row
  * if a foreign data wrapper requests this. PostgreSQL treats it as an insert; the old row is deleted here.
  */
 #include "postgres.h"
 
-#include "access/tableam.h"
 #include "access/tupconvert.h"
 #include "executor/execPartition.h"
 #include "executor/executor.h"
@@ -15,10 +14,18 @@
 #include "foreign/fdwapi.h"
 #include "utils/rel.h"
 
+#include "base/assertion.h"
+#include "base/compat.h"
+#include "constraints/index_guard.h"
 #include "read/locking/candidates.h"
+#include "read/locking/locker.h"
 #include "read/locking/stamps.h"
+#include "table/part.h"
+#include "write/batch.h"
+#include "write/changed_rows.h"
 #include "write/modify.h"
 #include "write/row_movement.h"
+#include "write/written_column.h"
 
 static void
 prepare_routing(ModifyTableState *state)
@@ -30,9 +37,71 @@ prepare_routing(ModifyTableState *state)
 		return;
 	caller = MemoryContextSwitchTo(state->ps.state->es_query_cxt);
 	state->mt_partition_tuple_routing = ExecSetupPartitionTupleRouting(state->ps.state, root);
-	if (state->mt_root_tuple_slot == NULL)
-		state->mt_root_tuple_slot = table_slot_create(root, NULL);
 	MemoryContextSwitchTo(caller);
+}
+
+void
+kluster_end_routing(ModifyTableState *state)
+{
+	PartitionTupleRouting *routing = state->mt_partition_tuple_routing;
+
+	if (state->ps.plan != NULL || routing == NULL)
+		return;
+
+	/* First, because each of its partitions comes here again. */
+	state->mt_partition_tuple_routing = NULL;
+	ExecCleanupTupleRouting(state, routing);
+}
+
+TupleTableSlot *
+kluster_row_for(const ResultRelInfo *target, TupleTableSlot *row)
+{
+	TupleDesc columns = RelationGetDescr(target->ri_RelationDesc);
+	TupleTableSlot *copy = MakeSingleTupleTableSlot(CreateTupleDescCopy(columns), &TTSOpsHeapTuple);
+
+	(void) execute_attr_map_slot(kluster_map_columns(row->tts_tupleDescriptor, columns), row, copy);
+	ExecMaterializeSlot(copy);
+	copy->tts_tableOid = RelationGetRelid(target->ri_RelationDesc);
+	return copy;
+}
+
+ResultRelInfo *
+kluster_route_row(ModifyTableState *state, TupleTableSlot **row)
+{
+	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(state->ps.state));
+	ResultRelInfo *partition;
+
+	prepare_routing(state);
+	partition = ExecFindPartition(state, state->rootResultRelInfo, state->mt_partition_tuple_routing,
+								  kluster_row_for(state->rootResultRelInfo, *row), state->ps.state);
+	if (partition->ri_FdwRoutine == NULL || partition->ri_FdwRoutine->ExecForeignInsert != kluster_insert)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("UPDATE cannot move a row into \"%s\", which is not on a shard",
+							   RelationGetRelationName(partition->ri_RelationDesc)),
+						errhint("Delete the row and insert it again.")));
+	*row = kluster_row_for(partition, *row);
+	MemoryContextSwitchTo(caller);
+	return partition;
+}
+
+ResultRelInfo *
+kluster_other_part(ModifyTableState *state, ResultRelInfo *target, TupleTableSlot **row)
+{
+	TupleTableSlot *routed = *row;
+	ResultRelInfo *partition;
+	Oid table;
+
+	if (target->ri_RootResultRelInfo == NULL || !target->ri_RelationDesc->rd_rel->relispartition ||
+		ExecPartitionCheck(target, *row, state->ps.state, false))
+		return NULL;
+	table = kluster_table_of_part(RelationGetRelid(target->ri_RelationDesc));
+	if (!OidIsValid(table))
+		return NULL;
+	partition = kluster_route_row(state, &routed);
+	if (kluster_table_of_part(RelationGetRelid(partition->ri_RelationDesc)) != table)
+		return NULL;
+	*row = routed;
+	return partition;
 }
 
 /* As PostgreSQL executes an INSERT into the partition. False if a trigger has dropped the row. */
@@ -88,66 +157,99 @@ take_returning(const KlusterModify *modify, ResultRelInfo *target)
 	target->ri_projectReturning = &returning->projection;
 }
 
-/* Gives the caller the row as it was stored: triggers of its new partition may have changed it. */
+/* Those who wait for the row find it by its lineage. Such an inserter gets no other rows. */
 static void
-return_stored(KlusterModify *modify, TupleTableSlot *returned, TupleTableSlot *stored)
+pass_birth(KlusterModify *inserter, const KlusterRowLocker *locker, const KlusterFoundRow *row)
 {
-	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
-	TupleTableSlot *copy =
-		MakeSingleTupleTableSlot(CreateTupleDescCopy(stored->tts_tupleDescriptor), &TTSOpsVirtual);
-
-	/* By way of a copy, because the stored values can point into the returned row. */
-	ExecCopySlot(copy, stored);
-	(void) execute_attr_map_slot(kluster_map_columns(copy->tts_tupleDescriptor,
-													 returned->tts_tupleDescriptor),
-								 copy, returned);
-	MemoryContextSwitchTo(caller);
-	ExecMaterializeSlot(returned);
-}
-
-/* Those who wait for the row find it by its lineage. An inserter of an UPDATE gets no other rows. */
-static void
-pass_birth(const KlusterModify *modify, KlusterModify *inserter)
-{
-	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
+	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(inserter->estate));
 
 	if (inserter->birth != NULL)
 		pfree(inserter->birth);
-	inserter->birth =
-		MemoryContextStrdup(modify->estate->es_query_cxt,
-							kluster_rebirth_text(modify->candidates->locker, modify->identity->locked));
+	inserter->birth = MemoryContextStrdup(inserter->estate->es_query_cxt, kluster_rebirth_text(locker, row));
 	MemoryContextSwitchTo(caller);
+}
+
+static void
+store_without_triggers(KlusterModify *inserter, ResultRelInfo *part, TupleTableSlot *row)
+{
+	(void) kluster_insert_row(inserter, row);
+	kluster_note_stored(kluster_inserter(part), row);
+	kluster_pass_guards(inserter->guards, row, NULL, inserter->estate);
+}
+
+void
+kluster_store_updated(KlusterModify *modify, ResultRelInfo *target, ResultRelInfo *part, TupleTableSlot *row)
+{
+	KlusterModify *inserter = kluster_inserter(part);
+
+	if (modify->candidates != NULL)
+		pass_birth(inserter, modify->candidates->locker, modify->identity->locked);
+	kluster_check_new_row(inserter, part, row);
+	store_without_triggers(inserter, part, row);
+	modify->moved_to = RelationGetRelid(part->ri_RelationDesc);
+	if (target->ri_projectReturning != NULL)
+		take_returning(modify, target);
+}
+
+/* The state of the part itself would skip or update a duplicate. */
+static KlusterModify *
+mover_of(ResultRelInfo *part)
+{
+	KlusterModify *own = part->ri_FdwState;
+	MemoryContext caller;
+
+	if (own->mover != NULL)
+		return own->mover;
+	caller = MemoryContextSwitchTo(own->estate->es_query_cxt);
+	own->mover =
+		kluster_new_modify(own->estate, part, kluster_inserted_columns(part->ri_RelationDesc, own->estate));
+	own->mover->owner = own->owner;
+	kluster_prepare_insert(own->mover, NULL, part);
+	own->mover->collects = false;
+	MemoryContextSwitchTo(caller);
+	return own->mover;
+}
+
+void
+kluster_move_existing(KlusterModify *modify, const char *condition, ResultRelInfo *part, TupleTableSlot *row)
+{
+	KlusterModify *mover = mover_of(part);
+
+	kluster_check_row(mover, part, row, modify->estate);
+	if (modify->table->has_stamps)
+	{
+		KlusterRowLocker *locker =
+			kluster_row_locker(RelationGetRelid(modify->relation), "r0", LCS_FORUPDATE);
+		KlusterFinder *finder = kluster_find_rows(locker, &(KlusterRowSearch){.condition = condition});
+		const List *found = kluster_next_found(finder);
+
+		KLUSTER_ASSERT(list_length(found) == 1);
+		kluster_lock_rows(locker, found);
+		pass_birth(mover, locker, linitial(found));
+		kluster_end_finder(finder);
+	}
+	kluster_collect_change(modify->batch, &(KlusterRowChange){.condition = condition});
+	store_without_triggers(mover, part, row);
 }
 
 bool
 kluster_store_moved(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
 {
-	ModifyTableState *state = modify->state;
-	EState *estate = modify->estate;
-	TupleConversionMap *map = ExecGetChildToRootMap(target);
-	TupleTableSlot *returned = row;
-	ResultRelInfo *partition;
+	TupleTableSlot *stored = row;
+	ResultRelInfo *partition = kluster_route_row(modify->state, &stored);
+	MemoryContext caller;
 
-	prepare_routing(state);
-	if (map != NULL)
-		row = execute_attr_map_slot(map->attrMap, row, state->mt_root_tuple_slot);
-	partition =
-		ExecFindPartition(state, state->rootResultRelInfo, state->mt_partition_tuple_routing, row, estate);
-	if (partition->ri_FdwRoutine == NULL || partition->ri_FdwRoutine->ExecForeignInsert != kluster_insert)
-		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("UPDATE cannot move a row into \"%s\", which is not on a shard",
-							   RelationGetRelationName(partition->ri_RelationDesc)),
-						errhint("Delete the row and insert it again.")));
-	map = kluster_map_to_partition(partition, estate);
-	if (map != NULL)
-		row = execute_attr_map_slot(map->attrMap, row, partition->ri_PartitionTupleSlot);
 	if (modify->candidates != NULL)
-		pass_birth(modify, kluster_inserter(partition));
-	if (!insert(estate, partition, row))
+		pass_birth(kluster_inserter(partition), modify->candidates->locker, modify->identity->locked);
+	if (!insert(modify->estate, partition, stored))
 		return false;
 	modify->moved_to = RelationGetRelid(partition->ri_RelationDesc);
 	if (target->ri_projectReturning != NULL)
 		take_returning(modify, target);
-	return_stored(modify, returned, row);
+
+	/* Triggers of its new partition may have changed it. */
+	caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
+	ExecCopySlot(row, kluster_row_for(target, stored));
+	MemoryContextSwitchTo(caller);
 	return true;
 }

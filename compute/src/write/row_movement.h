@@ -1,5 +1,7 @@
 /*
- * row_movement.h: UPDATE that moves a row to another partition.
+ * row_movement.h: changes that bring a row into another partition.
+ *
+ * Between the parts of a distributed table this must not show, so only the triggers of the change itself fire.
  */
 #ifndef KLUSTER_ROW_MOVEMENT_H
 #define KLUSTER_ROW_MOVEMENT_H
@@ -14,5 +16,26 @@
  * `row` gets what the triggers have made of it. Returns false if they have dropped it.
  */
 extern bool kluster_store_moved(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row);
+
+/* A copy with the columns of another table of the same hierarchy, in the current memory context. */
+extern TupleTableSlot *kluster_row_for(const ResultRelInfo *target, TupleTableSlot *row);
+
+/* The partition of the statement's table for a row, or an error. `*row` becomes a copy for it, in the memory for one row. */
+extern ResultRelInfo *kluster_route_row(ModifyTableState *state, TupleTableSlot **row);
+
+/* The same for a row of a part that belongs into another part of its table; otherwise NULL. */
+extern ResultRelInfo *
+kluster_other_part(ModifyTableState *state, ResultRelInfo *target, TupleTableSlot **row);
+
+/* Stores a row there that UPDATE has deleted from `target`. */
+extern void
+kluster_store_updated(KlusterModify *modify, ResultRelInfo *target, ResultRelInfo *part, TupleTableSlot *row);
+
+/* For ON CONFLICT DO UPDATE: also deletes the locked row with this condition. The caller has checked the policies. */
+extern void
+kluster_move_existing(KlusterModify *modify, const char *condition, ResultRelInfo *part, TupleTableSlot *row);
+
+/* COPY does not know of the partitions that these functions have opened. */
+extern void kluster_end_routing(ModifyTableState *state);
 
 #endif

@@ -17,6 +17,7 @@
 
 #include "access/htup_details.h"
 #include "access/xact.h"
+#include "catalog/partition.h"
 #include "commands/trigger.h"
 #include "executor/executor.h"
 #include "executor/nodeModifyTable.h"
@@ -25,6 +26,7 @@
 #include "base/compat.h"
 #include "constraints/after_trigger.h"
 #include "constraints/index_guard.h"
+#include "constraints/violation.h"
 #include "read/deparse.h"
 #include "base/quote.h"
 #include "read/locking/locker.h"
@@ -36,8 +38,10 @@
 #include "write/batch.h"
 #include "write/changed_rows.h"
 #include "constraints/reference_log.h"
+#include "write/global_insert.h"
 #include "write/inner_changes.h"
 #include "write/proposal.h"
+#include "write/row_movement.h"
 #include "write/stored_row.h"
 #include "write/transition.h"
 #include "write/upsert.h"
@@ -183,14 +187,28 @@ identity_of(KlusterModify *modify, HeapTuple existing, TupleTableSlot *before)
 	return kluster_stored_identity(modify, modify->stored_key, existing, before);
 }
 
+/* Where a changed row is stored. */
+typedef struct Destination
+{
+	ResultRelInfo *part; /* NULL: it stays */
+	TupleTableSlot *row; /* with the columns of that part */
+} Destination;
+
 static void
-collect_update(KlusterModify *modify, HeapTuple existing, TupleTableSlot *before, TupleTableSlot *after)
+collect_update(KlusterModify *modify, HeapTuple existing, TupleTableSlot *before, TupleTableSlot *after,
+			   Destination destination)
 {
 	KlusterRowChange change = {.after = after, .changed = kluster_changed_columns(modify, existing, after)};
 	char *identity = identity_of(modify, existing, before);
 
 	(void) kluster_set_add(modify->upsert->touched, identity, (int) strlen(identity));
 	kluster_note_inner_change(modify->outer, identity);
+	if (destination.part != NULL)
+	{
+		kluster_move_existing(modify, identity + strlen(" WHERE "), destination.part, destination.row);
+		return;
+	}
+	kluster_add_changed_keys(modify->written_keys, after, change.changed);
 	if (change.changed == NULL && !modify->table->has_stamps)
 		return;
 	if (change.changed != NULL)
@@ -199,19 +217,25 @@ collect_update(KlusterModify *modify, HeapTuple existing, TupleTableSlot *before
 	kluster_collect_change(modify->batch, &change);
 }
 
-static void
+static Destination
 check_new_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
 {
+	Destination destination = {NULL, row};
+
 	row->tts_tableOid = RelationGetRelid(modify->relation);
 	if (modify->relation->rd_att->constr != NULL && modify->relation->rd_att->constr->has_generated_stored)
 		ExecComputeStoredGenerated(target, modify->estate, row, CMD_UPDATE);
-	if (modify->relation->rd_rel->relispartition && !ExecPartitionCheck(target, row, modify->estate, false))
+	destination.part = kluster_other_part(modify->owner, target, &destination.row);
+	if (destination.part == NULL && modify->relation->rd_rel->relispartition &&
+		!ExecPartitionCheck(target, row, modify->estate, false))
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED), errmsg("invalid ON UPDATE specification"),
 				 errdetail(
 					 "The result tuple would appear in a different partition than the original tuple.")));
 	kluster_check_policies(modify, target, row, WCO_RLS_UPDATE_CHECK);
-	kluster_check_row(modify, target, row, modify->estate);
+	if (destination.part == NULL)
+		kluster_check_row(modify, target, row, modify->estate);
+	return destination;
 }
 
 static TupleTableSlot *
@@ -222,6 +246,7 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	const StringInfoData *key = &modify->upsert->arbiter->key;
 	TupleTableSlot *after;
 	HeapTuple before;
+	Destination destination;
 
 	ExecForceStoreHeapTuple(existing, set->oc_Existing, false);
 	set->oc_Existing->tts_tableOid = RelationGetRelid(modify->relation);
@@ -252,18 +277,49 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	if (kluster_has_inner_changes(modify))
 		kluster_require_unchanged(modify, CMD_UPDATE, identity_of(modify, existing, set->oc_Existing),
 								  before);
-	check_new_row(modify, target, after);
-	kluster_add_written_keys(modify->written_keys, after);
+	destination = check_new_row(modify, target, after);
 	/* In PostgreSQL that row would conflict with this one when its turn has come. */
 	if (modify->proposal != NULL && kluster_is_stored_later(modify->proposal, after))
 		raise_second_time();
-	collect_update(modify, existing, set->oc_Existing, after);
+	collect_update(modify, existing, set->oc_Existing, after, destination);
 	kluster_capture_upsert(modify, target, before, after);
 	kluster_queue_early_triggers(modify->early, modify->owner, target, before, after);
-	kluster_log_change(modify->references, before, after);
+	if (destination.part == NULL)
+		kluster_log_change(modify->references, before, after);
+	else
+		kluster_log_move(modify->references, before, after,
+						 RelationGetRelid(target->ri_RootResultRelInfo->ri_RelationDesc));
 	ExecARUpdateTriggers(modify->estate, target, NULL, NULL, NULL, before, after, NIL,
 						 modify->owner->mt_oc_transition_capture, false);
 	return after;
+}
+
+/* A row of another partition has the key. Returns false if it is gone; otherwise `*result` is like that of update_existing(). */
+static bool
+update_rival(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *proposed, TupleTableSlot *rival,
+			 TupleTableSlot **result)
+{
+	Oid root = RelationGetRelid(modify->owner->rootResultRelInfo->ri_RelationDesc);
+	ResultRelInfo *partition;
+	KlusterModify *other;
+	HeapTuple existing;
+
+	if (!list_member_oid(get_partition_ancestors(rival->tts_tableOid), root))
+		kluster_raise_duplicate(modify->relation, index_open(linitial_oid(modify->arbiters), AccessShareLock),
+								NULL);
+	partition = kluster_route_row(modify->owner, &rival);
+	other = partition->ri_FdwState;
+	proposed = kluster_row_for(partition, proposed);
+	kluster_before_change(other);
+	existing = find_existing(other, proposed, true);
+	if (existing == NULL)
+		return false;
+	*result = update_existing(other, partition, proposed, existing);
+	if (*result == NULL)
+		return true;
+	kluster_note_stored(other, *result);
+	*result = kluster_row_for(target, *result);
+	return true;
 }
 
 static TupleTableSlot *
@@ -302,10 +358,15 @@ upsert_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *propose
 			kluster_cached_connection(KLUSTER_DATA, kluster_reading_shard(modify->table->shard));
 		bool is_first = !connection->holds_locks && !IsolationUsesXactSnapshot();
 		HeapTuple existing = find_existing(modify, proposed, attempt > 0);
+		TupleTableSlot *rival;
+		TupleTableSlot *result;
 
 		if (existing != NULL)
 			return update_existing(modify, target, proposed, existing);
-		connection->is_empty = is_first && kluster_footprint(connection)->changes == NIL;
+		rival = attempt > 0 && modify->rival != NULL ? modify->rival : kluster_find_rival(modify, proposed);
+		if (rival != NULL && update_rival(modify, target, proposed, rival, &result))
+			return result;
+		connection->is_empty = is_first && rival == NULL && kluster_footprint(connection)->changes == NIL;
 		/*
 		 * kluster_claim_row() locks the conflicting row for the next search. If the search does not find it,
 		 * a plain INSERT raises the error.

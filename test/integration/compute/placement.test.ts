@@ -226,7 +226,9 @@ test('a restored dump is spread and keeps its groups and foreign keys', async ()
 
 test('the partitions of a distributed table belong to it again after a dump is loaded', async () => {
   await one.query(`CREATE TABLE d (id int PRIMARY KEY, up int REFERENCES d) WITH (distribute_by = id, partitions = 2, fillfactor = 70);
-    CREATE INDEX ON d (up); INSERT INTO d SELECT generate_series(1, 9)`);
+    CREATE INDEX ON d (up); INSERT INTO d SELECT generate_series(1, 9); COMMENT ON TABLE d_p0 IS 'dumped with its partitions';
+    CREATE TABLE whole (id int PRIMARY KEY, "A b" int, c text UNIQUE) WITH (distribute_by = 'c, "A b"', partitions = 3);
+    INSERT INTO whole SELECT i, i, i FROM generate_series(1, 9) i`);
   const dump = await client('pg_dump', ['--schema=app', '--clean']);
   // PostgreSQL refuses to drop the inherited keys, as it does for every partitioned table.
   const script = dump.replaceAll(/^ALTER TABLE ONLY app.d_p\d DROP CONSTRAINT .*$/gmu, '');
@@ -234,6 +236,12 @@ test('the partitions of a distributed table belong to it again after a dump is l
   expect(await values('SELECT count(*)::int FROM ONLY d', two)).toEqual([9]);
   await expect(two.query('INSERT INTO d VALUES (1)')).rejects.toMatchObject({ code: '23505' });
   await expect(two.query('DROP TABLE d_p0 CASCADE')).rejects.toMatchObject({ code: '2BP01' });
+  expect(dump).not.toMatch(/whole_p\d|PARTITION BY HASH \(c/u);
+  expect(await values('SELECT count(DISTINCT tableoid)::int FROM whole', two)).toEqual([3]);
+  for (const b of [2, 3, 4])
+    await expect(two.query('INSERT INTO whole VALUES (1, $1)', [b])).rejects.toMatchObject({
+      constraint: 'whole_pkey',
+    });
 });
 
 test('a foreign key keeps list partitions beside the referenced table, and hash partitions are spread', async () => {

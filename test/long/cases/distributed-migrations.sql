@@ -159,7 +159,7 @@ select count(*) from t where tableoid = to_regclass('t')
 create table plain(id int) with (fillfactor = 70)
 K: create table kept(id int) partition by list (id) with (shard = 1); create table spread(id int) with (distribute_by = id, partitions = 2, fillfactor = 70)
 create function dumped() returns text language plpgsql as $$ declare r record; found text := ''; begin for r in execute 'select relname, reloptions from pg_class where relname in (''plain'', ''kept'', ''spread'') order by 1' loop found := concat(found, r.relname || r.reloptions::text); end loop; return found; end $$
-K: do $$ begin set local application_name = 'pg_dump'; assert dumped() = 'plain{fillfactor=70}', dumped(); end $$
+K: do $$ begin set local application_name = 'pg_dump'; assert dumped() = 'plain{fillfactor=70}spread{fillfactor=70}', dumped(); end $$
 K: do $$ begin set local application_name = 'pg_dump'; set local kluster.show_foreign_tables = on; assert dumped() = 'kept{shard=1}', dumped(); end $$
 
 -- case: dump-with-equal-indexes

@@ -50,7 +50,7 @@ async function shop() {
     database,
     old,
     fresh: await ground.address(database),
-    words: ['--from', from, '--password-file', source.passwordFile, '--distribute', 'orders=id'],
+    words: ['--from', from, '--password-file', source.passwordFile, '--distribute', 'orders=note'],
     paras: { cluster_id: 'main', from, password: source.address.password },
     before: await definitionsOf(source, database),
   };

@@ -93,6 +93,7 @@ describe('the rows of an import', () => {
         CREATE TABLE listed (id int[] PRIMARY KEY, n int);
         CREATE TABLE indexed (id int PRIMARY KEY, code text NOT NULL, n int); CREATE UNIQUE INDEX by_code ON indexed (code)`,
       placement: [
+        'ALTER TABLE doc SET (distribute_by = place, partitions = 3)',
         'ALTER TABLE pair SET (distribute_by = a, partitions = 4)',
         'ALTER TABLE indexed SET (shard = all)',
       ],

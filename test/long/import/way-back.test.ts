@@ -68,7 +68,7 @@ describe('the way back', { timeout: 120_000 }, () => {
       "CREATE TYPE mood AS ENUM ('sad', 'fine')",
       'CREATE DOMAIN temper AS mood',
       'CREATE TABLE country (code char(3) PRIMARY KEY, name text) <<WITH (shard = all)>>',
-      'CREATE TABLE spread (id bigint PRIMARY KEY, note text) <<WITH (distribute_by = id, partitions = 4)>>',
+      'CREATE TABLE spread (id bigint PRIMARY KEY, note text) <<WITH (distribute_by = note, partitions = 4)>>',
       'CREATE TABLE event (day date, id int, note text, PRIMARY KEY (id, day)) PARTITION BY RANGE (day)',
       "CREATE TABLE event_old PARTITION OF event FOR VALUES FROM (MINVALUE) TO ('2020-01-01')",
       "CREATE TABLE event_new PARTITION OF event FOR VALUES FROM ('2020-01-01') TO (MAXVALUE) <<WITH (distribute_by = id, partitions = 2)>>",

@@ -62,7 +62,7 @@ const by = (key: string): string => `ALTER TABLE t SET (distribute_by = ${key})`
 export const refusedDistributions: readonly (readonly [string, string])[] = [
   ['CREATE TABLE t (a int) WITH (distribute_by = b)', 'has no column "b"'],
   ['CREATE TABLE t (a json) WITH (distribute_by = a)', 'json has no hash function'],
-  ['CREATE TABLE t (a int PRIMARY KEY, b int) WITH (distribute_by = b)', 'Add the column to the constraint'],
+  ['CREATE TABLE t (a int PRIMARY KEY, b int) PARTITION BY HASH (b)', 'Add the column to the constraint'],
   ['CREATE TABLE t (a int) WITH (distribute_by = a, partitions = 0)', 'from 1 to 1024'],
   ["CREATE TABLE t (a int) WITH (distribute_by = 'a, a')", 'different columns'],
   ['CREATE TABLE t (a int) WITH (distribute_by)', 'must name a column'],
@@ -76,7 +76,6 @@ export const refusedDistributions: readonly (readonly [string, string])[] = [
   ],
   [`CREATE TYPE e AS ENUM ('a'); CREATE TABLE t (a e); ${by('a')}`, 'differ between compute nodes'],
   [`CREATE TABLE t (a int, b int GENERATED ALWAYS AS (a) STORED); ${by('b')}`, 'generated column'],
-  [`CREATE TABLE t (a int PRIMARY KEY, b int UNIQUE); ${by('a')}`, 'unique key "t_b_key" lacks column "a"'],
   [`CREATE TABLE t (a int, EXCLUDE (a WITH =)); ${by('a')}`, 'exclusion constraint'],
   [`CREATE TABLE t (a int CHECK (a > 0) NO INHERIT); ${by('a')}`, 'NO INHERIT'],
   [`CREATE TABLE t (a int); CREATE TABLE u () INHERITS (t); ${by('a')}`, 'inheritance'],

@@ -33,10 +33,13 @@ export async function createFirstTables(life: Workshop): Promise<void> {
     ...commonTables,
     ...family(life.random.pick(await life.shardIds())),
   ]);
-  const others = life.random.shuffled(layouts.filter((layout) => layout !== 'mirrored'));
-  for (const layout of life.random
+  const others = life.random.shuffled(
+    layouts.filter((layout) => !['mirrored', 'distributed'].includes(layout)),
+  );
+  const drawn = life.random
     .shuffled(['plain', 'plain', 'mirrored', ...others] as const)
-    .slice(0, firstTables))
+    .slice(0, firstTables - 1);
+  for (const layout of life.random.shuffled([...drawn, 'distributed'] as const))
     await createTable(life, layout, columnsOfEach);
 }
 

@@ -28,7 +28,7 @@ export interface Table {
   rows: number;
 }
 
-export const layouts = ['plain', 'mirrored', 'hash', 'range', 'list', 'nested'] as const;
+export const layouts = ['plain', 'mirrored', 'distributed', 'hash', 'range', 'list', 'nested'] as const;
 export type Layout = (typeof layouts)[number];
 
 export const nameOf = ({ schema, name }: Pick<Table, 'schema' | 'name'>): string =>
@@ -99,7 +99,7 @@ export class TableMaker {
   /** Creates the table and its partitions. */
   create(table: Table, layout: Layout, shards: readonly number[]): readonly string[] {
     const random = this.#random;
-    table.isPartitioned = layout !== 'plain' && layout !== 'mirrored';
+    table.isPartitioned = layout !== 'plain' && layout !== 'mirrored' && layout !== 'distributed';
     const keys = ['PRIMARY KEY (id)', 'PRIMARY KEY (key, id)', 'PRIMARY KEY (id, key)'];
     if (!table.isPartitioned) keys.push('PRIMARY KEY (key)');
     if (layout !== 'mirrored') keys.push('UNIQUE (id)', 'CHECK (id > 0)', 'PRIMARY KEY (id) DEFERRABLE');
@@ -126,6 +126,9 @@ export class TableMaker {
         return [`${head} ${place()}`];
       case 'mirrored':
         return [`${head} WITH (shard = all)`];
+      case 'distributed':
+        // Most of its keys lack the column, and rows move when `amount` changes.
+        return [`${head} WITH (distribute_by = ${random.pick(['id', 'amount', 'amount'])}, partitions = 3)`];
       case 'hash':
         return [`${head} PARTITION BY HASH (id)`, ...halves(own)];
       case 'range':

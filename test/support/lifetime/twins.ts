@@ -43,7 +43,8 @@ export const shown = (outcome: Outcome): string =>
 /** Errors after which an application repeats its transaction. */
 export const isPassing = ({ code = '' }: DatabaseError): boolean => /^(08|40|57P)/.test(code);
 
-export const withoutShard = (statement: string): string => statement.replace(/ WITH \(shard = \w+\)$/, '');
+export const withoutShard = (statement: string): string =>
+  statement.replace(/ WITH \((shard|distribute_by) = [\w, =]+\)$/, '');
 
 export const selectSerials =
   "SELECT nextval(pg_get_serial_sequence($1, 'serial')) AS v FROM generate_series(1, $2)";

@@ -36,9 +36,8 @@ class LayoutGenerator extends Drawing {
   layout(number: number): Layout {
     const placement = placements[number % placements.length] ?? 'one shard';
     const depth = [2, 3, 2, 1][number % 4] ?? 1;
-    const isSplit = placement === 'distributed' || placement === 'partitions';
     const tables = (['p', 'c', 'g'] as const).slice(0, Math.max(depth, 2)).map((name, level): Table => {
-      const keys = !isSplit && this.maybe(0.6) ? ['id', 'code'] : ['id'];
+      const keys = placement !== 'partitions' && this.maybe(0.6) ? ['id', 'code'] : ['id'];
       return { name, keys: level >= depth - 1 && this.maybe(0.25) ? [] : keys, rows: firstRows[name] };
     });
     const target = this.pick(['id', ...(tables[0]?.keys.slice(1) ?? [])]);
@@ -61,7 +60,7 @@ class LayoutGenerator extends Drawing {
     const place = {
       'one shard': 'with (shard = 1)',
       'two shards': `with (shard = ${name === 'c' ? 2 : 1})`,
-      distributed: 'with (distribute_by = id, partitions = 2)',
+      distributed: `with (distribute_by = ${this.pick(['id', 'id', 'n', 'ref'])}, partitions = 2)`,
       partitions: 'partition by range (id)',
     }[placement];
     const add = (...statements: string[]) => this.#definitions.push(...statements);

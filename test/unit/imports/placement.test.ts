@@ -88,10 +88,17 @@ describe('the placement of imported tables', () => {
     expect([chosen[0], chosen[4], chosen[6]]).toEqual(['distributed by id', 'mirrored', 'mirrored']);
   });
 
+  it('distributes a table whose key lacks the column, and says what this costs', () => {
+    const choices = { distribute: [{ table: 'orders', by: ['tenant'] }] };
+    expect(places(choices)[0]).toBe('distributed by tenant');
+    expect(place(choices).findings.map(({ severity, problem }) => `${severity}: ${problem}`)).toEqual([
+      expect.stringMatching(/^note: Its key orders_pkey lacks/u),
+    ]);
+  });
+
   it.each<[Partial<ImportChoices>, string]>([
     [{ distribute: [{ table: 'order', by: ['id'] }] }, 'Did you mean orders?'],
     [{ distribute: [{ table: 'orders', by: ['nothing'] }] }, 'no column nothing'],
-    [{ distribute: [{ table: 'orders', by: ['tenant'] }] }, 'orders_pkey (id) does not contain tenant'],
     [{ distribute: [{ table: 'orders', by: ['id', 'id'] }] }, 'a column twice'],
     [{ distribute: [{ table: 'part', by: ['id'] }] }, 'partitions already'],
     [{ distribute: [{ table: 'orders', by: ['id'] }], mirror: ['public.orders'] }, 'named twice'],

@@ -4,7 +4,6 @@
 #include "postgres.h"
 
 #include "access/genam.h"
-#include "access/hash.h"
 #include "access/table.h"
 #include "catalog/pg_am.h"
 #include "catalog/pg_type.h"
@@ -19,6 +18,9 @@
 #include "utils/typcache.h"
 
 #include "definitions/distribution/hash_key.h"
+#include "definitions/log/ddl_store.h"
+#include "table/dump.h"
+#include "table/global_key.h"
 
 #define OTHER_COLUMN "Choose another column, or change the type of this one."
 
@@ -142,26 +144,11 @@ kluster_check_stable_hash(Oid relid)
 	table_close(table, NoLock);
 }
 
-/* Values that the index takes for equal must have equal hashes. */
-static bool
-has_part(Relation index, PartitionKey key, int part)
-{
-	Oid equality = get_opfamily_member(key->partopfamily[part], key->partopcintype[part],
-									   key->partopcintype[part], HTEqualStrategyNumber);
-
-	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
-		if (index->rd_index->indkey.values[i] == key->partattrs[part] &&
-			index->rd_indcollation[i] == key->partcollation[part] &&
-			get_opfamily_member(index->rd_opfamily[i], index->rd_opcintype[i], index->rd_opcintype[i],
-								BTEqualStrategyNumber) == equality)
-			return true;
-	return false;
-}
-
 static void
 check_index(Relation table, Relation index)
 {
-	PartitionKey key = RelationGetPartitionKey(table);
+	int missing = kluster_missing_key_part(table, index);
+	AttrNumber column = missing < 0 ? 0 : RelationGetPartitionKey(table)->partattrs[missing];
 
 	if (index->rd_index->indisexclusion)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -169,21 +156,37 @@ check_index(Relation table, Relation index)
 							   RelationGetRelationName(table), RelationGetRelationName(index)),
 						errdetail("A partitioned table cannot have one."),
 						errhint("Drop the constraint. You can add it to each partition afterwards.")));
-	for (int i = 0; index->rd_index->indisunique && i < key->partnatts; i++)
-		if (key->partattrs[i] != 0 && !has_part(index, key, i))
-			ereport(
-				ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot distribute table \"%s\": its %s \"%s\" lacks column \"%s\"",
-						RelationGetRelationName(table),
-						index->rd_index->indisprimary ? "primary key" : "unique key",
-						RelationGetRelationName(index),
-						get_attname(RelationGetRelid(table), key->partattrs[i], false)),
-				 errdetail(
-					 "Each partition checks only its own rows, so rows with equal keys must be in the same one."),
-				 errhint(
-					 "Add the column to the key, without another collation or operator class. Or distribute "
-					 "the table by a column of the key.")));
+	if (missing < 0)
+		return;
+	if (kluster_store_has_nodes_before(9))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("key \"%s\" of distributed table \"%s\" must contain the distribution column for now",
+						RelationGetRelationName(index), RelationGetRelationName(table)),
+				 errdetail("A compute node of the cluster has an extension before 1.9."),
+				 errhint("Update and restart all compute nodes first.")));
+	if (!kluster_restores_dump())
+		ereport(
+			NOTICE,
+			(errmsg("each new value of key \"%s\" is checked on all shards", RelationGetRelationName(index)),
+			 column == 0
+				 ? errdetail("Table \"%s\" is distributed by an expression.", RelationGetRelationName(table))
+				 : errdetail("The key lacks column \"%s\", by which table \"%s\" is distributed.",
+							 get_attname(RelationGetRelid(table), column, false),
+							 RelationGetRelationName(table)),
+			 errhint(
+				 "Inserts take longer with each partition, and need all shards. A key that contains the column has no such cost.")));
+}
+
+void
+kluster_admit_index(Oid oid)
+{
+	Relation index = index_open(oid, AccessShareLock);
+	Relation table = table_open(index->rd_index->indrelid, NoLock);
+
+	check_index(table, index);
+	table_close(table, NoLock);
+	index_close(index, AccessShareLock);
 }
 
 void
@@ -193,11 +196,6 @@ kluster_check_partitioned_keys(Oid relid)
 	ListCell *cell;
 
 	foreach(cell, RelationGetIndexList(table))
-	{
-		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
-
-		check_index(table, index);
-		index_close(index, AccessShareLock);
-	}
+		kluster_admit_index(lfirst_oid(cell));
 	table_close(table, NoLock);
 }

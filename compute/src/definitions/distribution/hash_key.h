@@ -18,7 +18,10 @@ extern void kluster_check_key_columns_of(Relation table, const List *columns);
 /* Refuses a table that is partitioned by hash, if another compute node would compute other hashes. */
 extern void kluster_check_stable_hash(Oid relid);
 
-/* Refuses a partitioned table with a unique index or an exclusion constraint that could not hold across its partitions. */
+/* For a new index of a distributed table: tells what it costs if it is a global key (table/global_key.h), or refuses it. */
+extern void kluster_admit_index(Oid index);
+
+/* The same for all indexes of a table that is being distributed. */
 extern void kluster_check_partitioned_keys(Oid relid);
 
 #endif

@@ -7,6 +7,7 @@
 #include "commands/defrem.h"
 #include "nodes/makefuncs.h"
 #include "tcop/tcopprot.h"
+#include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/varlena.h"
 
@@ -15,6 +16,7 @@
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_store.h"
+#include "table/shown/dumped_table.h"
 #include "table/table_shape.h"
 
 #define KEY "distribute_by"
@@ -170,6 +172,53 @@ is_hash(const PartitionSpec *key)
 
 	hash->partParams = key->partParams;
 	return equal(key, hash);
+}
+
+/* The position of the column in the key; 0 if the text before its type is not that comment. */
+static int
+dumped_position(const ColumnDef *column, const char *source, int *partitions)
+{
+	const char *before;
+	const char *start;
+	int position = 0;
+	int length = 0;
+
+	if (column->typeName == NULL || column->location < 0 || column->typeName->location <= column->location)
+		return 0;
+	before = pnstrdup(source + column->location, column->typeName->location - column->location);
+	for (const char *next = start = before; (next = strstr(next, "/*")) != NULL; next++)
+		start = next;
+	return sscanf(start, KLUSTER_DUMPED_KEY "%n", &position, partitions, &length) == 2 && length > 0 &&
+				   start[length] == '\0'
+			   ? position
+			   : 0;
+}
+
+void
+kluster_read_dumped_distribution(CreateStmt *statement, const char *source)
+{
+	const char *names[PARTITION_MAX_KEYS] = {NULL};
+	int partitions = 0;
+	StringInfoData key;
+	ListCell *cell;
+
+	if (statement->partspec != NULL || has_own_parameter(statement->options) || source == NULL)
+		return;
+	foreach(cell, statement->tableElts)
+	{
+		int position = IsA(lfirst(cell), ColumnDef) ? dumped_position(lfirst(cell), source, &partitions) : 0;
+
+		if (position >= 1 && position <= PARTITION_MAX_KEYS)
+			names[position - 1] = lfirst_node(ColumnDef, cell)->colname;
+	}
+	if (names[0] == NULL || !kluster_follows_new_rule("dumped key", true))
+		return;
+	initStringInfo(&key);
+	for (int i = 0; i < PARTITION_MAX_KEYS && names[i] != NULL; i++)
+		appendStringInfo(&key, "%s%s", i == 0 ? "" : ",", quote_identifier(names[i]));
+	statement->options = lappend(statement->options, makeDefElem(KEY, (Node *) makeString(key.data), -1));
+	statement->options =
+		lappend(statement->options, makeDefElem(COUNT, (Node *) makeInteger(partitions), -1));
 }
 
 KlusterDistribution *

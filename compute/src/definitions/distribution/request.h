@@ -16,6 +16,9 @@ typedef struct KlusterDistribution
 	int partitions; /* 0: the table is mirrored */
 } KlusterDistribution;
 
+/* Adds the parameters for which a dump has comments (table/shown/dumped_table.h). `source`: the text of the statement. */
+extern void kluster_read_dumped_distribution(CreateStmt *statement, const char *source);
+
 /*
  * Removes `distribute_by` and `partitions` from CREATE TABLE, and adds PARTITION BY for the first. NULL if it has neither of
  * them.

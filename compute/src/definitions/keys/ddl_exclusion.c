@@ -136,8 +136,9 @@ kluster_numbered_rows_text(Relation index)
 	appendStringInfoString(&rows, "WITH numbered AS (SELECT row_number() OVER () AS n, r.* FROM (SELECT ");
 	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
 		appendStringInfo(&rows, "%s%s AS v%d", i == 0 ? "" : ", ", part_text(index, i), i);
-	appendStringInfo(&rows, " FROM ONLY %s WHERE %s", kluster_quoted_name(index->rd_index->indrelid),
-					 condition_text(index));
+	appendStringInfo(&rows, " FROM %s%s WHERE %s",
+					 get_rel_relkind(index->rd_index->indrelid) == RELKIND_PARTITIONED_TABLE ? "" : "ONLY ",
+					 kluster_quoted_name(index->rd_index->indrelid), condition_text(index));
 	return rows.data;
 }
 

@@ -45,8 +45,10 @@
 #include "base/compat.h"
 #include "base/elevation.h"
 #include "base/index_parts.h"
+#include "definitions/distribution/hash_key.h"
 #include "definitions/keys/ddl_exclusion.h"
 #include "definitions/keys/ddl_index.h"
+#include "definitions/keys/ddl_unique.h"
 #include "definitions/keys/index_choice.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
@@ -397,8 +399,25 @@ has_same_equality(Relation relation, int i, const IndexColumns *columns, int k)
 																			: BTEqualStrategyNumber);
 }
 
+/* The last table that was created with distribute_by. */
+static Oid expects_parts = InvalidOid;
+
+void
+kluster_expect_parts(Oid relid)
+{
+	expects_parts = relid;
+}
+
+/* A backup marks the parts only after their keys. */
+static bool
+may_have_global_keys(Oid relid)
+{
+	return kluster_has_hash_key(relid) && (relid == expects_parts || kluster_replaying() ||
+										   kluster_manages_parts() || kluster_is_distributed(relid));
+}
+
 /*
- * A key must contain all columns of the partition key: otherwise equal rows could be in different partitions.
+ * Otherwise a key must contain all columns of the partition key, as in PostgreSQL.
  */
 static void
 check_partition_key(Relation relation, const IndexStmt *statement, const IndexColumns *columns)
@@ -409,7 +428,7 @@ check_partition_key(Relation relation, const IndexStmt *statement, const IndexCo
 		return;
 	if (statement->excludeOpNames != NIL)
 		refuse(RelationGetRelationName(relation), "an exclusion constraint of a partitioned table");
-	if (!statement->unique)
+	if (!statement->unique || may_have_global_keys(RelationGetRelid(relation)))
 		return;
 	key = RelationGetPartitionKey(relation);
 	for (int i = 0; i < key->partnatts; i++)
@@ -437,7 +456,7 @@ check_partition_key(Relation relation, const IndexStmt *statement, const IndexCo
 					 get_attname(RelationGetRelid(relation), key->partattrs[i], false)),
 				 key->strategy == PARTITION_STRATEGY_HASH
 					 ? errhint(
-						   "Each partition checks only its own rows. Add the column to the constraint, or distribute the table by a column of the constraint.")
+						   "Each partition checks only its own rows. Add the column to the constraint, or create the table WITH (distribute_by = ...).")
 					 : 0));
 	}
 }
@@ -713,6 +732,8 @@ define(Oid relid, IndexStmt *statement, Oid parent_index, Oid parent_constraint)
 	kluster_choose_index_columns(index);
 	foreach(cell, partitions)
 		define_for_partition(lfirst_oid(cell), statement, index, constraint);
+	if (partitions != NIL && statement->unique)
+		kluster_note_global_key(index);
 	return index;
 }
 
@@ -750,6 +771,8 @@ kluster_define_index(Oid relid, IndexStmt *statement)
 	index = define(relid, statement, InvalidOid, InvalidOid);
 	if (statement->idxcomment != NULL)
 		CreateComments(index, RelationRelationId, 0, statement->idxcomment);
+	if (!kluster_replaying() && !statement->reset_default_tblspc && kluster_is_distributed(relid))
+		kluster_admit_index(index);
 	if (!kluster_replaying())
 		kluster_warn_about_index(index);
 	return index;

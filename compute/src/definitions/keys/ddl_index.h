@@ -19,6 +19,9 @@ extern bool kluster_has_own_indexes(Oid relid);
 /* Creates an index, or the index of a constraint, on a table and all its partitions. Returns the index. */
 extern Oid kluster_define_index(Oid relid, IndexStmt *statement);
 
+/* Lets a new table get global keys (table/global_key.h) before it has its parts. */
+extern void kluster_expect_parts(Oid relid);
+
 /* Adds the indexes of its parent to a new partition. */
 extern void kluster_inherit_indexes(Oid parent, Oid partition);
 

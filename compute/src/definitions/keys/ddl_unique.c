@@ -6,6 +6,8 @@
 #include "access/genam.h"
 #include "access/stratnum.h"
 #include "access/table.h"
+#include "catalog/pg_inherits.h"
+#include "miscadmin.h"
 #include "storage/lmgr.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -18,12 +20,17 @@
 #include "definitions/keys/ddl_exclusion.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/keys/ddl_unique.h"
+#include "definitions/log/ddl_applied.h"
 #include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_rows.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/tables/owner_query.h"
 #include "index/index_column.h"
+#include "remote/transactions/commit_wait.h"
+#include "table/global_key.h"
 #include "table/keys/key_form.h"
+#include "table/mirrors.h"
+#include "table/part.h"
 
 /* MySQL checks a complete key, also a deferrable one (shape_change.c). */
 static bool
@@ -62,14 +69,62 @@ duplicates_text(Relation index)
 		columns.data, order.data, condition.data);
 }
 
+/* No shard can keep the writers of all partitions out. So their locks here must do, together with the end of undecided commits. */
+static bool
+find_in_partitions(Oid relid, const char *sql, TupleTableSlot *key)
+{
+	List *shards = NIL;
+	ListCell *cell;
+	Oid user;
+	int context;
+	bool found;
+
+	foreach(cell, find_all_inheritors(relid, ShareLock, NULL))
+	{
+		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_PARTITIONED_TABLE)
+			continue;
+		if (!kluster_is_managed(lfirst_oid(cell)))
+			ereport(
+				ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("a key of table \"%s\" cannot be checked in partition \"%s\"", get_rel_name(relid),
+						get_rel_name(lfirst_oid(cell))),
+				 errdetail(
+					 "The key lacks the distribution column, and the partition was not made by CREATE TABLE."),
+				 errhint("Add the column to the key.")));
+		shards = list_append_unique_oid(shards,
+										kluster_reading_shard(kluster_read_place(lfirst_oid(cell))->shard));
+	}
+	kluster_spread_locks();
+	foreach(cell, shards)
+		kluster_await_prepared(lfirst_oid(cell));
+
+	/* After an error the rollback restores it. */
+	GetUserIdAndSecContext(&user, &context);
+	SetUserIdAndSecContext(user, context | SECURITY_NOFORCE_RLS);
+	found = kluster_read_as_owner(relid, sql, NULL, key) > 0;
+	SetUserIdAndSecContext(user, context);
+	return found;
+}
+
+static bool
+find_duplicate(Relation table, Relation index, TupleTableSlot *key)
+{
+	const char *rows = kluster_numbered_rows_text(index);
+
+	if (table->rd_rel->relkind == RELKIND_PARTITIONED_TABLE)
+		return find_in_partitions(RelationGetRelid(table), psprintf("%s%s", rows, duplicates_text(index)),
+								  key);
+	return kluster_find_row(RelationGetRelid(table), rows, duplicates_text(index), key);
+}
+
 static void
 check_rows(Relation index)
 {
 	Relation table = table_open(index->rd_index->indrelid, AccessShareLock);
 	TupleTableSlot *key = MakeSingleTupleTableSlot(kluster_index_row_type(table, index), &TTSOpsHeapTuple);
 
-	if (kluster_find_row(RelationGetRelid(table), kluster_numbered_rows_text(index), duplicates_text(index),
-						 key))
+	if (find_duplicate(table, index, key))
 	{
 		slot_getallattrs(key);
 		kluster_raise_duplicated(table, index,
@@ -124,4 +179,25 @@ kluster_note_unique_index(Oid oid)
 	/* Entries of the log were checked when they were defined, and a new table is empty. */
 	if (kluster_shape_at_shards(relid) != NULL)
 		kluster_check_when_settled(check_index, oid);
+}
+
+void
+kluster_note_global_key(Oid index)
+{
+	Oid global = kluster_replaying() ? InvalidOid : kluster_global_index(index);
+
+	if (OidIsValid(global))
+		kluster_check_when_settled(check_index, global);
+}
+
+/* The manager attaches only partitions that it has copied from such a table. */
+void
+kluster_note_global_keys_of(Oid relid)
+{
+	Relation table = table_open(relid, NoLock);
+	ListCell *cell;
+
+	foreach(cell, kluster_manages_parts() ? NIL : RelationGetIndexList(table))
+		kluster_note_global_key(lfirst_oid(cell));
+	table_close(table, NoLock);
 }

@@ -52,6 +52,7 @@
 #include "definitions/keys/ddl_foreign_key_partition.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/keys/ddl_index.h"
+#include "definitions/keys/ddl_unique.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/placement/attached_place.h"
@@ -810,6 +811,7 @@ finish(Alteration *alteration)
 									 kluster_defining.current->planned, kluster_defining.current->source);
 		}
 		kluster_inherit_indexes(alteration->relid, alteration->attached);
+		kluster_note_global_keys_of(alteration->relid);
 		references = kluster_inherit_foreign_keys(alteration->relid, alteration->attached);
 	}
 	/* The shard may keep the index of the dropped key for the new one, so that nobody would check its rows. */

@@ -303,6 +303,9 @@ create_relation(Creation *creation, CreateStmt *statement)
 	kluster_show_foreign_keys(hidden_keys);
 	CommandCounterIncrement();
 	creation->relid = RangeVarGetRelid(statement->relation, NoLock, false);
+	if (creation->distribution != NULL)
+		kluster_expect_parts(creation->relid);
+
 	/* Earlier versions accepted every key. */
 	if (statement->partspec != NULL && !kluster_replaying())
 		kluster_check_stable_hash(creation->relid);
@@ -411,6 +414,7 @@ kluster_create_table(CreateStmt *statement, const char *source, uint32 beside, K
 		creation.parent =
 			RangeVarGetRelid(linitial_node(RangeVar, statement->inhRelations), ShareUpdateExclusiveLock,
 							 kluster_skips_existing(statement) && kluster_follows_postgres());
+	kluster_read_dumped_distribution(statement, source);
 	creation.distribution = kluster_take_distribution(statement);
 	named = take_shard(statement);
 	/* A snapshot has a distributed table as a partitioned one. */

@@ -6,6 +6,8 @@
 
 #include "remote/connection.h"
 
+#include "nodes/pg_list.h"
+
 /*
  * Like kluster_execute(), but returns false after an error that `is_expected` (may be NULL) accepts. That must be one
  * after which the transaction is as it was before. Call kluster_fail() to raise the error.
@@ -24,5 +26,18 @@ extern bool kluster_execute_as(KlusterConnection *connection, const char *sql, c
 extern bool
 kluster_execute_and_ask(KlusterConnection *connection, const char *sql, const char *effect, const char *query,
 						uint64 *affected, bool (*is_expected)(KlusterConnection *));
+
+/* A query for one row of truth values. */
+typedef struct KlusterQuestion
+{
+	KlusterConnection *connection;
+	const char *query;
+	bool is_first;	 /* so it can be sent again */
+	bool is_refused; /* NOWAIT has met a lock, so there is no answer */
+	uint64 truths;
+} KlusterQuestion;
+
+/* Sends all KlusterQuestions, each on another connection, and then reads their answers. */
+extern void kluster_ask_together(const List *questions);
 
 #endif

@@ -21,6 +21,7 @@
 
 #include "base/compat.h"
 #include "table/part.h"
+#include "table/shown/dumped_table.h"
 #include "table/shown/shown_index.h"
 #include "table/shown/shown_list.h"
 #include "table/table_shape.h"
@@ -44,7 +45,7 @@ kluster_shown_index(PG_FUNCTION_ARGS)
 	char *before;
 	char *found;
 
-	if (!is_sharded(index) &&
+	if (!is_sharded(index) && !kluster_is_dumped_whole(IndexGetRelation(index, true)) &&
 		(kluster_shows_parts() || !kluster_is_distributed(IndexGetRelation(index, true))))
 		PG_RETURN_TEXT_P(cstring_to_text(definition));
 	before = psprintf("INDEX %s ON ", quote_identifier(get_rel_name(index)));

@@ -282,6 +282,8 @@ send_after_count(const KlusterChange *change, KlusterConnection *connection, Riv
 {
 	const char *sql = with_hint(change, change->sql);
 
+	if (change->is_revocable)
+		sql = psprintf("SAVEPOINT revocable; %s", sql);
 	if (rivals->rows != NULL)
 	{
 		if (send_text(change, connection,
@@ -482,6 +484,15 @@ kluster_change(const KlusterChange *change)
 
 	return kluster_changes_snapshot(change) ? kluster_change_snapshot(&whole, change_all)
 											: change_all(&whole);
+}
+
+void
+kluster_take_back_change(uint32 shard)
+{
+	kluster_execute(kluster_connection(shard, KLUSTER_WRITE), "ROLLBACK TO SAVEPOINT revocable", NULL);
+
+	/* If the change was the first one of its branch, MySQL has released all locks. */
+	kluster_branch_epoch++;
 }
 
 static bool

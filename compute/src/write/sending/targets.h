@@ -64,6 +64,7 @@ typedef struct KlusterChange
 	bool
 		locks_duplicate; /* its end is of kluster_append_duplicate_lock(): a row that was there does not count */
 	const List *arbiters; /* for that clause, KlusterConflicts.keys */
+	bool is_revocable;	  /* by kluster_take_back_change(); only for kluster_change() and one shard */
 	bool
 		is_attempt; /* an INSERT that affects no row if a key or kluster_append_duplicate_failure() refuses one */
 
@@ -85,7 +86,10 @@ extern void kluster_append_duplicate_failure(StringInfo out, const char *column)
 /* Executes the change. Returns the number of affected rows on one shard. */
 extern uint64 kluster_change(const KlusterChange *change);
 
-/* The same, but sends a text that fails instead of waiting for a lock: by NOWAIT, or by an overflow. Then nothing is changed, and it returns false. */
+/* Undoes the last change on the shard, which was revocable. Those who wait for its new rows go on. */
+extern void kluster_take_back_change(uint32 shard);
+
+/* Like kluster_change(), but sends a text that fails instead of waiting for a lock: by NOWAIT, or by an overflow. Then nothing is changed, and it returns false. */
 extern bool kluster_change_unless_locked(const KlusterChange *change, const char *attempt, uint64 *affected);
 
 /*

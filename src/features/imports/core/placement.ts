@@ -72,14 +72,20 @@ function distributed(table: PlannedTable, key: readonly string[]): Placement | R
   }
   if (by.length === 0 || new Set(by).size < by.length)
     return { problem: 'The key is empty, or has a column twice.', advice: 'Name each of its columns once.' };
-  const without = table.uniqueKeys.find(({ columns }) => !by.every((name) => columns.includes(name)));
-  if (without === undefined) return { kind: 'distributed', by };
-  return {
-    problem: `Its unique key ${without.name} (${without.columns.join(', ')}) does not contain ${by.join(', ')}.`,
-    advice:
-      'Distribute it by a column that all its unique keys have, or add the column to the key on the source.',
-  };
+  return { kind: 'distributed', by };
 }
+
+const globalKeys = (table: PlannedTable, by: readonly string[]): PlannedTable['uniqueKeys'] =>
+  table.uniqueKeys.filter(({ columns }) => !by.every((name) => columns.includes(name)));
+
+const globalKeyNotes = (table: PlannedTable): readonly Finding[] =>
+  globalKeys(table, table.placement.kind === 'distributed' ? table.placement.by : []).map((key) => ({
+    severity: 'note',
+    topic: 'placement',
+    object: `table ${shownName(table)}`,
+    problem: `Its key ${key.name} lacks the distribution column, so each new value is checked on all shards.`,
+    advice: 'Inserts are faster if all unique keys contain the distribution column.',
+  }));
 
 const mirrored = (table: PlannedTable): Placement | Refusal =>
   table.primaryKey === null
@@ -155,7 +161,8 @@ function proposedShards(
 }
 
 function distributionAdvice(table: PlannedTable): readonly Finding[] {
-  const key = table.primaryKey?.find((name) => 'kind' in distributed(table, [name]));
+  const usable = table.primaryKey?.filter((name) => 'kind' in distributed(table, [name])) ?? [];
+  const key = usable.find((name) => globalKeys(table, [name]).length === 0) ?? usable[0];
   if (key === undefined || table.bytes < largeTableBytes) return [];
   return [
     {
@@ -181,10 +188,9 @@ export function placeTables(
     const shard = proposed.get(oid);
     return chosen.get(root.oid) ?? (shard === undefined ? { kind: 'automatic' } : { kind: 'shard', shard });
   };
-  return {
-    tables: tables.map((table) => ({ ...table, placement: placementOf(table) })),
-    findings: [...findings, ...(shards.length > 1 ? ordinary.flatMap(distributionAdvice) : [])],
-  };
+  const placed = tables.map((table) => ({ ...table, placement: placementOf(table) }));
+  const advice = shards.length > 1 ? ordinary.flatMap(distributionAdvice) : [];
+  return { tables: placed, findings: [...findings, ...placed.flatMap(globalKeyNotes), ...advice] };
 }
 
 /** For people. */

@@ -1,0 +1,248 @@
+/*
+ * global_probe.c: asks the other partitions of a global key for values.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/table.h"
+#include "access/xact.h"
+#include "catalog/index.h"
+#include "storage/lmgr.h"
+#include "utils/hsearch.h"
+#include "utils/inval.h"
+#include "utils/memutils.h"
+#include "utils/syscache.h"
+
+#include "base/assertion.h"
+#include "constraints/global_probe.h"
+#include "constraints/key_text.h"
+#include "remote/connections/footprint.h"
+#include "remote/connections/state.h"
+#include "remote/statements/statement.h"
+#include "table/global_key.h"
+#include "table/mirrors.h"
+#include "table/options.h"
+
+typedef struct Leaf
+{
+	Oid relid;
+	Oid index;
+	uint32 shard;
+	char *table; /* in MySQL */
+	KlusterConflictSearch *search;
+} Leaf;
+
+typedef struct Entry
+{
+	Oid global; /* first, as the key of the cache */
+	List *leaves;
+} Entry;
+
+/* For one probe and one partition. */
+typedef struct Column
+{
+	KlusterKeyProbe *probe;
+	Oid index;
+	uint32 shard;
+	char *table;
+	char *text;
+} Column;
+
+typedef struct Request
+{
+	KlusterQuestion question; /* first, so that a list of requests is one of questions */
+	List *columns;
+} Request;
+
+/* To prepare the searches of all partitions takes longer than an insert. */
+static MemoryContext context = NULL;
+static HTAB *cache = NULL;
+static bool is_current = false;
+
+static void
+invalidate_for_table(Datum argument, Oid relid)
+{
+	is_current = false;
+}
+
+static void
+invalidate_for_catalog(Datum argument, int catalog, uint32 hash)
+{
+	is_current = false;
+}
+
+static void
+begin_cache(void)
+{
+	static const int catalogs[] = {FOREIGNTABLEREL, NAMESPACEOID, ENUMOID, TYPEOID};
+	HASHCTL control = {.keysize = sizeof(Oid), .entrysize = sizeof(Entry)};
+
+	if (context == NULL)
+	{
+		context =
+			AllocSetContextCreate(CacheMemoryContext, "kluster partitions of keys", ALLOCSET_DEFAULT_SIZES);
+		CacheRegisterRelcacheCallback(invalidate_for_table, (Datum) 0);
+		for (size_t i = 0; i < lengthof(catalogs); i++)
+			CacheRegisterSyscacheCallback(catalogs[i], invalidate_for_catalog, (Datum) 0);
+	}
+	MemoryContextReset(context);
+	control.hcxt = context;
+	cache = hash_create("kluster partitions of keys", 16, &control, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+	is_current = true;
+}
+
+static Leaf *
+read_leaf(Oid oid)
+{
+	Relation table = table_open(IndexGetRelation(oid, false), AccessShareLock);
+	Relation index = index_open(oid, AccessShareLock);
+	Oid relid = index->rd_index->indrelid;
+	Leaf *leaf = palloc(sizeof(Leaf));
+
+	*leaf = (Leaf){relid, oid, kluster_table(relid)->shard, kluster_key_side(relid, NULL, 0).table,
+				   kluster_begin_conflict_search(table, index, BuildIndexInfo(index), false)};
+	index_close(index, AccessShareLock);
+	table_close(table, NoLock);
+	return leaf;
+}
+
+/* Valid until the next call. */
+static const List *
+cached_leaves(Oid global)
+{
+	MemoryContext caller;
+	const Entry *entry;
+	List *leaves = NIL;
+	ListCell *cell;
+
+	if (!is_current)
+		begin_cache();
+	entry = hash_search(cache, &global, HASH_FIND, NULL);
+	if (entry != NULL)
+		return entry->leaves;
+	caller = MemoryContextSwitchTo(context);
+	foreach(cell, kluster_leaf_indexes(global))
+		leaves = lappend(leaves, read_leaf(lfirst_oid(cell)));
+	MemoryContextSwitchTo(caller);
+	((Entry *) hash_search(cache, &global, HASH_ENTER, NULL))->leaves = leaves;
+	return leaves;
+}
+
+/* The lock of the table keeps its partitions the same. One of them may have moved while its own lock was awaited. */
+static const List *
+locked_leaves(Oid global)
+{
+	const ListCell *cell;
+
+	LockRelationOid(IndexGetRelation(global, false), AccessShareLock);
+	foreach(cell, cached_leaves(global))
+		LockRelationOid(((const Leaf *) lfirst(cell))->relid, AccessShareLock);
+	return cached_leaves(global);
+}
+
+static List *
+add_columns(List *columns, KlusterKeyProbe *probe, const char *locking)
+{
+	KlusterIndexRow *rows = palloc(sizeof(KlusterIndexRow) * list_length(probe->rows));
+	const ListCell *cell;
+
+	foreach(cell, locked_leaves(probe->global))
+	{
+		const Leaf *leaf = lfirst(cell);
+		Column *column;
+		StringInfoData text;
+		int count = 0;
+
+		for (int i = 0; i < list_length(probe->rows); i++)
+			if (list_nth_oid(probe->homes, i) != leaf->index)
+				rows[count++] = *(const KlusterIndexRow *) list_nth(probe->rows, i);
+		if (count == 0)
+			continue;
+		initStringInfo(&text);
+		appendStringInfoString(&text, "EXISTS (SELECT 1");
+		kluster_append_conflict_rows(&text, leaf->search, rows, count);
+		appendStringInfo(&text, "%s%s)", locking, *locking == '\0' ? "" : " NOWAIT");
+		column = palloc(sizeof(Column));
+		*column =
+			(Column){probe, leaf->index, kluster_reading_shard(leaf->shard), pstrdup(leaf->table), text.data};
+		columns = lappend(columns, column);
+	}
+	return columns;
+}
+
+/* Takes the first columns for a shard from the list. */
+static Request *
+take_request(List **columns, uint32 shard, bool locks)
+{
+	Request *request = palloc0(sizeof(Request));
+	StringInfoData sql;
+	ListCell *cell;
+
+	initStringInfo(&sql);
+	foreach(cell, *columns)
+	{
+		Column *column = lfirst(cell);
+
+		if (column->shard != shard || list_length(request->columns) == KLUSTER_MOST_TRUTHS)
+			continue;
+		appendStringInfo(&sql, "%s%s AS k", sql.len == 0 ? "SELECT " : ", ", column->text);
+		request->columns = lappend(request->columns, column);
+		*columns = foreach_delete_current(*columns, cell);
+	}
+
+	/* A former primary lacks the newest rows. It is read-only, so it refuses this. */
+	if (locks)
+		appendStringInfo(&sql, ", EXISTS (SELECT 1 FROM %s WHERE FALSE FOR UPDATE)",
+						 ((const Column *) linitial(request->columns))->table);
+	else
+		appendStringInfoString(&sql, ", 0");
+	appendStringInfoString(&sql, KLUSTER_KEY_CHECK_ALIAS);
+	request->question.query = sql.data;
+
+	/* Above READ COMMITTED, the branch would keep a lock on the gap in which a value is missing. */
+	request->question.connection = locks && IsolationUsesXactSnapshot()
+									   ? kluster_ddl_connection(shard)
+									   : kluster_connection(shard, KLUSTER_READ);
+	return request;
+}
+
+static void
+take_answer(const Request *request)
+{
+	const ListCell *cell;
+
+	foreach(cell, request->columns)
+	{
+		const Column *column = lfirst(cell);
+
+		column->probe->has_met_lock |= request->question.is_refused;
+		if (request->question.is_refused || ((request->question.truths >> foreach_current_index(cell)) & 1))
+			column->probe->doubts = lappend_oid(column->probe->doubts, column->index);
+	}
+}
+
+void
+kluster_probe_keys(const List *probes, const char *locking)
+{
+	List *columns = NIL;
+	const ListCell *cell;
+
+	foreach(cell, probes)
+	{
+		KLUSTER_ASSERT(list_length(((KlusterKeyProbe *) lfirst(cell))->rows) <= KLUSTER_PROBED_ROWS);
+		columns = add_columns(columns, lfirst(cell), locking);
+	}
+	while (columns != NIL)
+	{
+		List *shards = NIL;
+		List *requests = NIL;
+
+		foreach(cell, columns)
+			shards = list_append_unique_oid(shards, ((const Column *) lfirst(cell))->shard);
+		foreach(cell, shards)
+			requests = lappend(requests, take_request(&columns, lfirst_oid(cell), *locking != '\0'));
+		kluster_ask_together(requests);
+		foreach(cell, requests)
+			take_answer(lfirst(cell));
+	}
+}

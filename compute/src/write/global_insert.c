@@ -1,0 +1,195 @@
+/*
+ * global_insert.c: checks the global keys of a new row at once.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/xact.h"
+#include "common/pg_prng.h"
+#include "miscadmin.h"
+
+#include "base/assertion.h"
+#include "constraints/global_probe.h"
+#include "constraints/violation.h"
+#include "constraints/written_keys.h"
+#include "read/snapshot_rows.h"
+#include "remote/transactions/isolation.h"
+#include "write/global_insert.h"
+#include "write/sending/targets.h"
+
+/* After so many, the row stays while its session waits. */
+#define MOST_ATTEMPTS 20
+
+/* Above READ COMMITTED a probe also meets the locks of its own transaction, which do not go away. */
+#define MOST_ISOLATED_ATTEMPTS 3
+
+/* In µs. Both of two sessions can give way, and must not come back together. The limit grows with each attempt. */
+#define PAUSE 500
+
+/* The question for one key. */
+typedef struct Search
+{
+	KlusterKeyProbe probe; /* first, so that a list of searches is one of probes */
+	const KlusterWrittenKey *written;
+} Search;
+
+static bool
+is_arbiter(const KlusterModify *modify, const KlusterDeferrableKey *key)
+{
+	return modify->conflicts != NULL &&
+		   (modify->arbiters == NIL || list_member_oid(modify->arbiters, key->index));
+}
+
+static bool
+has_one_row(const KlusterModify *modify, const ModifyTable *plan)
+{
+	return plan != NULL && plan->operation == CMD_INSERT && IsA(outerPlan(plan), Result) &&
+		   outerPlan(outerPlan(plan)) == NULL && !modify->estate->es_plannedstmt->hasModifyingCTE;
+}
+
+void
+kluster_prepare_global_keys(KlusterModify *modify, const ModifyTable *plan)
+{
+	bool settles = (modify->conflicts != NULL || has_one_row(modify, plan)) &&
+				   modify->table->shard != KLUSTER_ALL_SHARDS;
+	int arbiters = 0;
+	ListCell *cell;
+
+	foreach(cell, modify->written_keys)
+	{
+		KlusterWrittenKey *written = lfirst(cell);
+		bool is_settled = settles && OidIsValid(written->key->global) && !written->key->deferrable;
+
+		/* A conflict in an arbiter comes before the violation of another key. */
+		if (is_settled && is_arbiter(modify, written->key))
+			modify->settled_keys = list_insert_nth(modify->settled_keys, arbiters++, written);
+		else if (is_settled)
+			modify->settled_keys = lappend(modify->settled_keys, written);
+		if (!is_settled || !written->key->is_unique_at_shard)
+			modify->later_keys = lappend(modify->later_keys, written);
+	}
+	modify->has_global_arbiter = arbiters > 0;
+}
+
+/* Returns the Searches. */
+static List *
+probe(const KlusterModify *modify, TupleTableSlot *row, bool only_arbiters, const char *locking)
+{
+	List *searches = NIL;
+	ListCell *cell;
+
+	foreach(cell, modify->settled_keys)
+	{
+		const KlusterWrittenKey *written = lfirst(cell);
+		KlusterIndexRow *values = only_arbiters && !is_arbiter(modify, written->key)
+									  ? NULL
+									  : kluster_values_in_index(written->check, row);
+		Search *search;
+
+		if (values == NULL)
+			continue;
+		search = palloc(sizeof(Search));
+		*search = (Search){{written->key->global, list_make1(values), list_make1_oid(written->key->index)},
+						   written};
+		searches = lappend(searches, search);
+	}
+	kluster_probe_keys(searches, locking);
+	return searches;
+}
+
+static TupleTableSlot *
+read_rival(const KlusterModify *modify, const Search *search, const char *locking)
+{
+	bool reads_all = modify->upsert != NULL && is_arbiter(modify, search->written->key);
+	ListCell *cell;
+
+	foreach(cell, search->probe.doubts)
+	{
+		TupleTableSlot *found = kluster_find_in_partition(search->written->check, lfirst_oid(cell),
+														  linitial(search->probe.rows), locking, reads_all);
+
+		if (found != NULL)
+			return found;
+	}
+	return NULL;
+}
+
+/* After a probe with locks. If that met none, nobody is changing the value, and a mere lock of its row is no reason to wait. */
+static TupleTableSlot *
+await_rival(const KlusterModify *modify, const Search *search, const char *locking)
+{
+	bool is_settled = !search->probe.has_met_lock && !kluster_uses_snapshots();
+	TupleTableSlot *found = is_settled ? read_rival(modify, search, "") : NULL;
+
+	return found != NULL ? found : read_rival(modify, search, locking);
+}
+
+TupleTableSlot *
+kluster_find_rival(KlusterModify *modify, TupleTableSlot *row)
+{
+	ListCell *cell;
+
+	if (!modify->has_global_arbiter)
+		return NULL;
+	kluster_before_change(modify);
+
+	/* DO NOTHING must wait for whoever is deleting the row. */
+	foreach(cell, probe(modify, row, true, modify->upsert != NULL ? "" : " FOR SHARE"))
+	{
+		TupleTableSlot *found = modify->upsert != NULL ? read_rival(modify, lfirst(cell), "")
+													   : await_rival(modify, lfirst(cell), " FOR SHARE");
+
+		if (found != NULL && modify->upsert == NULL && kluster_uses_snapshots() &&
+			read_rival(modify, lfirst(cell), "") == NULL)
+			kluster_raise_concurrent_update();
+		if (found != NULL)
+			return found;
+	}
+	return NULL;
+}
+
+static void
+raise_duplicate(const KlusterModify *modify, const Search *search)
+{
+	Relation index = index_open(search->written->key->index, AccessShareLock);
+	const KlusterIndexRow *values = linitial(search->probe.rows);
+
+	kluster_raise_duplicate(modify->relation, index,
+							BuildIndexValueDescription(index, values->values, values->nulls));
+}
+
+bool
+kluster_keep_new_row(KlusterModify *modify, TupleTableSlot *row, int attempt)
+{
+	/* Two upserts that share the lock of a row could not update it. */
+	const char *locking = modify->upsert != NULL && modify->has_global_arbiter ? " FOR UPDATE" : " FOR SHARE";
+	List *searches = probe(modify, row, false, locking);
+	int most = IsolationUsesXactSnapshot() ? MOST_ISOLATED_ATTEMPTS : MOST_ATTEMPTS;
+	bool gives_way = false;
+	ListCell *cell;
+
+	KLUSTER_ASSERT(modify->rival == NULL);
+	foreach(cell, searches)
+		gives_way |= ((const Search *) lfirst(cell))->probe.has_met_lock && attempt < most;
+	if (gives_way)
+		kluster_take_back_change(modify->table->shard);
+	foreach(cell, searches)
+	{
+		const Search *search = lfirst(cell);
+
+		modify->rival = await_rival(modify, search, locking);
+		if (modify->rival == NULL)
+			continue;
+		if (!is_arbiter(modify, search->written->key))
+			raise_duplicate(modify, search);
+		if (kluster_uses_snapshots() && read_rival(modify, search, "") == NULL)
+			kluster_raise_concurrent_update();
+		if (!gives_way)
+			kluster_take_back_change(modify->table->shard);
+		return false;
+	}
+	if (gives_way)
+		pg_usleep((long) pg_prng_uint64_range(&pg_global_prng_state, 0, (uint64) PAUSE * (attempt + 1)));
+	CHECK_FOR_INTERRUPTS();
+	return !gives_way;
+}
