@@ -12,6 +12,7 @@ import { defineImmediateJob } from '../jobs/immediate.ts';
 import type { Services } from '../jobs/services.ts';
 import { nodeAt } from '../queries/node-at.ts';
 import { raiseConnectionLimits } from './clusters/connection-limits.ts';
+import { rememberVariables } from './clusters/remember-variables.ts';
 
 const codes = { missing: 70_101, invalid: 70_102 };
 
@@ -88,6 +89,10 @@ export const setVariable = defineImmediateJob<Services>()({
     }
     const isLimit = found.kind === 'compute' && variable === 'max_connections';
     const notes = isLimit ? await followLimit(services, found.node, signal) : [];
+    if (found.kind === 'compute')
+      await access.postgres(node, signal, (session) =>
+        rememberVariables({ services, signal }, node.id, session),
+      );
     return { result: 'true', ...(notes.length > 0 && { notes }) };
   },
 });

@@ -182,6 +182,65 @@ describe('three nodes with poolers', () => {
   });
 });
 
+describe('what an operator has set', () => {
+  const { host, test, serversOn } = fleet('127.0.252', (of) => ({
+    ha_mode: 'rbr',
+    nodes: '3',
+    storage_iplists: [0, 1, 2].map(of),
+  }));
+
+  test('a returned node accepts the connections of a compute node that was added meanwhile', async (tour) => {
+    await tour.done('drain_machine', { hostaddr: host(0) });
+    await expect(
+      tour.change('set_cluster_variable', { machine_type: 'computer', variable: 'work_mem', value: '9MB' }),
+    ).rejects.toThrow(`on ${host(0)} is stopped`);
+    await tour.installation.killAgent(host(0));
+    await tour.change('add_comps', { comps: '1', computer_iplists: [host(2)] });
+    await tour.installation.startAgent(host(0));
+    await tour.done('return_machine', { hostaddr: host(0) });
+    const limits = await Promise.all(
+      (await tour.shard()).nodes.map((node) =>
+        tour.ask('get_variable', { ...at(node), variable: 'max_connections' }),
+      ),
+    );
+    expect(limits.slice(1)).toEqual([limits[0], limits[0]]);
+  });
+
+  test('the successor of an only compute node has the variable that was set just before its death', async (tour) => {
+    const { cluster_id: id, comps } = await tour.createCluster({
+      shards: '1',
+      storage_iplists: [host(2)],
+      computer_iplists: [host(3)],
+    });
+    const setting = { machine_type: 'computer', variable: 'work_mem', value: '9MB' };
+    await tour.done('set_cluster_variable', { cluster_id: id, ...setting });
+    await tour.ask('set_variable', { ...at(one(comps[0])), variable: 'temp_buffers', value: '7MB' });
+    await tour.installation.killAgent(host(3));
+    process.kill(one(comps[0]?.pid), 'SIGKILL');
+    await tour.done('add_comps', { cluster_id: id, comps: '1', computer_iplists: [host(2)] });
+    const successor = loginAt(one((await tour.cluster(String(id))).comps[1]));
+    expect(
+      await sqlAt(
+        successor,
+        "SELECT current_setting('work_mem') AS work, current_setting('temp_buffers') AS temp",
+      ),
+    ).toEqual([{ work: '9MB', temp: '7MB' }]);
+    await tour.installation.startAgent(host(3));
+    await tour.done('delete_cluster', { cluster_id: id });
+  });
+
+  test('a drained machine is replaced, and the successor gets the share of reads', async (tour) => {
+    await tour.ask('set_ro_weight', { ...at(one((await serversOn(0))[0])), ro_weight: '-1' });
+    await tour.done('drain_machine', { hostaddr: host(0) });
+    await tour.done('replace_machine', { hostaddr: host(0) });
+    const probe = await CatalogProbe.open(tour.installation.home);
+    tour.cleanups.push(() => probe.close());
+    const weighted = await probe.rows('SELECT hostaddr, ro_weight FROM shard_nodes WHERE ro_weight <> 0');
+    expect(weighted).toEqual([{ hostaddr: host(3), ro_weight: -1 }]);
+    await tour.expectHealthy();
+  });
+});
+
 describe('a group', () => {
   const { host, test, preview, strike } = fleet('127.0.242', (of) => ({
     ha_mode: 'mgr',

@@ -76,6 +76,7 @@ export const machineStages: readonly Stage[] = [
     prepare: async (tour) => avoid(tour, machine(tour, 0)),
     async run(tour) {
       const hostaddr = machine(tour, 0);
+      expect((await command(tour, 'heal', '--after', '30m', '--dry-run')).exitCode).toBe(0);
       expect(await tour.ask('get_healing', {})).toMatchObject({ after: '0' });
       await tour.change('set_cluster_variable', {
         machine_type: 'computer',

@@ -205,6 +205,12 @@ export class StorageNodes {
   }
 
   /** Sets the share of reads that compute nodes send to a node. */
+  async roWeight(sql: Sql, { id }: StorageNode): Promise<number | undefined> {
+    return firstRow(sql, 'SELECT ro_weight FROM shard_nodes WHERE id = ?', [id], (row) =>
+      numberOf(row, 'ro_weight'),
+    );
+  }
+
   async setRoWeight(sql: Sql, node: StorageNode, weight: number): Promise<void> {
     await sql.execute('UPDATE shard_nodes SET ro_weight = ? WHERE id = ?', [weight, node.id]);
     await topologyChanged(sql, node.clusterId);

@@ -7,6 +7,7 @@ import { openTransactions, serverTime } from '../../../base/engines/postgres/ope
 import { EngineSqlError } from '../../../base/engines/sql-error.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
 import type { Context } from '../clusters/orders.ts';
+import { rememberVariables } from '../clusters/remember-variables.ts';
 import { holdClients, poolersOf, stopPoolers } from './poolers.ts';
 import { cleanUpMs, isRunning, type RestartedNode } from './restart.ts';
 
@@ -87,6 +88,7 @@ async function drainAndEnd(context: Context, node: DrainedNode, drain: Drain): P
   try {
     if (await isRunning(context, node)) {
       await access.postgres(node, signal, async (session) => {
+        await rememberVariables(context, node.nodeId, session);
         const left = await letLeave(session, drain, signal);
         if (left > 0)
           await context.note(

@@ -9,6 +9,7 @@ import { restartRetry } from '../nodes/instances.ts';
 import { resizeSteps } from '../resize-cluster/plan.ts';
 import { nodeByNode, restartDeadlineMs, restartNode, restartStep } from '../restarts/steps.ts';
 import type { Context } from '../clusters/orders.ts';
+import { rememberVariables } from '../clusters/remember-variables.ts';
 import type { VariableChange, SetClusterVariablePrepared, SettableNode } from './parameters.ts';
 
 interface Order {
@@ -57,14 +58,18 @@ const targetOf = ({ prepared, shardId }: Order, node: SettableNode) => ({
   shardId,
 });
 
-async function onServer<T>(
-  { services, signal }: Context,
+async function onServer(
+  context: Context,
   { prepared }: Order,
   node: SettableNode,
-  work: (session: SqlSession) => Promise<T>,
-): Promise<T> {
+  change: (session: SqlSession) => Promise<unknown>,
+): Promise<void> {
+  const { services, signal } = context;
   const access = await services.catalog.nodeAccess(clusterId(prepared.clusterId), signal);
-  return access[prepared.engine](node, signal, work);
+  await access[prepared.engine](node, signal, async (session) => {
+    await change(session);
+    if (prepared.engine === 'postgres') await rememberVariables(context, node.nodeId, session);
+  });
 }
 
 function changeStep(order: Order, node: SettableNode): Step<Services> {

@@ -90,6 +90,12 @@ export async function prepareSetClusterVariable(
   if (paras.machine_type === 'computer') {
     const [comp] = whole.comps;
     if (comp === undefined) throw new KlusterError('variable_write', 'the cluster has no compute node');
+    const stopped = whole.comps.find(({ status }) => status === 'manual_stop');
+    if (stopped !== undefined)
+      throw new KlusterError(
+        'variable_write',
+        `${stopped.name} on ${stopped.hostaddr} is stopped, and would miss this change: start it, or return its machine`,
+      );
     const needsRestart = await takesRestart(context, comp, wanted);
     const order = needsRestart
       ? await prepareComputeRestart(context, whole.comps)

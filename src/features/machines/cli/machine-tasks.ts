@@ -84,19 +84,23 @@ function addHeal(machine: Command, context: CliContext): void {
     .command('heal')
     .summary(setHealing.summary)
     .description(`${setHealing.summary}\n\nWithout options, show the setting. \`--after off\` ends it.`)
+    .option('-n, --dry-run', 'only check; change nothing')
     .option('--json', 'print JSON, for programs');
   addJobFlags(command, setHealing);
   command.action(async () => {
     const options = command.optsWithGlobals<WaitingOptions & { readonly after?: string }>();
     if (/^(off|never)$/i.test(options.after ?? '')) command.setOptionValue('after', '0');
-    const isChange = Object.keys(command.opts()).some((option) => option !== 'json');
+    const isChange = Object.keys(command.opts()).some((option) => option !== 'json' && option !== 'dryRun');
     const job = isChange ? setHealing : getHealing;
     const paras = isChange ? await parasFromFlags(setHealing, command) : {};
     const api = await connectManager(context, options);
-    const reply = await submit({ context, api, options, jobType: job.jobType, paras });
+    const call = { context, api, options, jobType: job.jobType, paras };
+    if (isChange && options.dryRun === true) return preview(call);
+    const reply = await submit(call);
     const number = (key: string): number => Number(reply.attachment?.[key]);
     if (options.json === true) printJson(context.terminal, reply.attachment);
     else printLine(context.terminal, healingText(number('after'), number('at_once'), number('pv_limit')));
+    return undefined;
   });
 }
 

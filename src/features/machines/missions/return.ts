@@ -1,6 +1,7 @@
 import Type from 'typebox';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { groupBy } from '../../../base/core/group-by.ts';
+import { metadataClusterId } from '../../../base/core/ids.ts';
 import { colonAddress, isInUse } from '../../../base/core/model.ts';
 import { stalledMs } from '../../../base/core/progress.ts';
 import { sleep, until } from '../../../base/core/timing.ts';
@@ -8,6 +9,7 @@ import { suspendedUntil } from '../../../control/catalog/noswitch.ts';
 import { defineMission } from '../../../control/jobs/mission.ts';
 import { serial, type PlanNode, type Step } from '../../../control/jobs/plan.ts';
 import type { Services } from '../../../control/jobs/services.ts';
+import { raiseConnectionLimits } from '../../../control/missions/clusters/connection-limits.ts';
 import type { Context } from '../../../control/missions/clusters/orders.ts';
 import { untilServing } from '../../../control/missions/nodes/await-replication.ts';
 import { hostaddr } from '../../../control/missions/machine/parameters.ts';
@@ -132,6 +134,7 @@ function returnSteps(
       ...byGroup,
       stepOf: catchUpStep,
     }),
+    goingOn(limitsStep(address)),
     serveStep(address, [...storage, ...compute]),
     ...oneByOne('spread the primaries', moves, (move) => goingOn(moveStep(move, 'only there'))),
     checkStep(address),
@@ -184,6 +187,25 @@ const catchUpStep = (server: MachineServer): Step<Services> =>
       return null;
     },
   });
+
+/** Compute nodes that were added meanwhile could not raise the limits of stopped servers. */
+function limitsStep(address: string): Step<Services> {
+  return {
+    kind: 'step',
+    key: 'limits',
+    title: `update the limits for connections on ${address}`,
+    deadlineMs: stalledMs,
+    async run(context) {
+      const fleet = await readFleet(context.services.catalog, context.signal);
+      const own = new Set(serversOn(fleet, address).storage.map(({ clusterId }) => clusterId));
+      // Any cluster raises the limit of the metadata servers for all.
+      for (const [index, { cluster }] of fleet.trees.entries())
+        if (own.has(cluster.id) || (index === 0 && own.has(metadataClusterId)))
+          await raiseConnectionLimits(context, cluster.id, false);
+      return null;
+    },
+  };
+}
 
 function serveStep(address: string, servers: readonly MachineServer[]): Step<Services> {
   return {

@@ -1,7 +1,11 @@
 import { clusterId } from '../../../../base/core/ids.ts';
 import { isInUse, type ComputeNode } from '../../../../base/core/model.ts';
 import { alteredSettings } from '../../../../base/engines/postgres/settings.ts';
-import { readKeptVariables } from '../../../catalog/nodes/compute-variables.ts';
+import {
+  keepVariables,
+  readKeptVariables,
+  withoutSecrets,
+} from '../../../catalog/nodes/compute-variables.ts';
 import type { Step } from '../../../jobs/plan.ts';
 import { isAway, type Services } from '../../../jobs/services.ts';
 import { giveSettings } from '../../clusters/give-settings.ts';
@@ -34,13 +38,15 @@ export function copyVariables(prepared: AddCompsPrepared): Step<Services> {
         .filter((comp) => !fresh.includes(comp))
         .toSorted((one, other) => isDoubtful(one) - isDoubtful(other));
       const settings = await settingsOf(context, models);
-      for (const node of fresh)
+      for (const node of fresh) {
         await giveSettings(
           context,
           node,
           settings,
           (name) => `${node.name} refuses the variable ${name} of the other compute nodes`,
         );
+        await catalog.database.write((sql) => keepVariables(sql, node.id, withoutSecrets(settings)), signal);
+      }
       return null;
     },
   };

@@ -1,3 +1,4 @@
+import { metadataShardId, shardId } from '../../../../base/core/ids.ts';
 import { colonAddress } from '../../../../base/core/model.ts';
 import { until } from '../../../../base/core/timing.ts';
 import type { Step } from '../../../../control/jobs/plan.ts';
@@ -6,7 +7,7 @@ import { isAway, type Services } from '../../../../control/jobs/services.ts';
 import { runJobIfNeeded, type Child } from '../../../../control/missions/child-job.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import type { JsonObject } from '../../../../base/core/json.ts';
-import { successorKey } from '../../catalog/successors.ts';
+import { earlierSuccessors, successorKey } from '../../catalog/successors.ts';
 import { readFleet, serversOn } from '../../queries/fleet.ts';
 import { isDead } from '../../queries/signs-of-life.ts';
 import { movePrimary, switchChildren } from '../primaries.ts';
@@ -84,6 +85,19 @@ async function stillPlaced(
   return anew;
 }
 
+/** Otherwise a successor would get no reads beside nodes with weights, or reads that its predecessor was kept from. */
+async function handOverReads({ services, signal }: Context, server: ReplacedServer): Promise<void> {
+  const { database, storageNodes } = services.catalog;
+  await database.write(async (sql) => {
+    const nodes = await storageNodes.list(sql, { shardId: shardId(server.id) });
+    const target = (await earlierSuccessors(sql)).get(server.instanceId);
+    const former = nodes.find(({ instanceId }) => instanceId === server.instanceId);
+    const successor = nodes.find(({ hostaddr }) => hostaddr === target);
+    const weight = (former && (await storageNodes.roWeight(sql, former))) ?? 0;
+    if (successor !== undefined && weight !== 0) await storageNodes.setRoWeight(sql, successor, weight);
+  }, signal);
+}
+
 /** The server is deleted only after its successor works. */
 export function rebuildStep(server: ReplacedServer, paras: ReplaceParas): Step<Services> {
   const [[addType], ...removals] = requestsFor(server, paras);
@@ -114,7 +128,10 @@ export function rebuildStep(server: ReplacedServer, paras: ReplaceParas): Step<S
           for (const note of added.notes) await context.note(`${server.name}: ${note}`);
         }
         context.faultPoint('successor');
-        if (server.kind === 'storage') await movePrimary(context, move, 'anywhere');
+        if (server.kind === 'storage') {
+          if (server.id !== metadataShardId) await handOverReads(context, server);
+          await movePrimary(context, move, 'anywhere');
+        }
         for (const [jobType, removal] of removals)
           await runJobIfNeeded(context, { jobType }, async () => ((await exists()) ? removal : null));
         if (server.kind === 'compute')
