@@ -5,12 +5,12 @@ import { patiently, Tour } from '../../support/tours/tour.ts';
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 300_000 });
 
 const network = '127.0.168';
-const [staying, leaving] = [`${network}.11`, `${network}.12`];
+const leaving = `${network}.12`;
 let tour: Tour;
 
 beforeAll(async () => {
   tour = await Tour.start({ network, machines: 2 });
-  const shop = { nick_name: 'shop', shards: '1', storage_iplists: leaving, computer_iplists: staying };
+  const shop = { nick_name: 'shop', shards: '1', storage_iplists: leaving, computer_iplists: leaving };
   tour.id = String((await tour.createCluster(shop)).cluster_id);
 });
 afterAll(() => tour?.end());

@@ -97,11 +97,13 @@ export const machineServer = Type.Object({
 
 export type MachineServer = Type.Static<typeof machineServer>;
 
+export const clusterGroup = (clusterId: number): string => `cluster ${String(clusterId)}`;
+
 export const machineServerOf = (server: Server): MachineServer => ({
   instanceId: server.instanceId,
   hostaddr: server.hostaddr,
   port: server.port,
-  group: 'shardId' in server ? `shard ${String(server.shardId)}` : `cluster ${String(server.clusterId)}`,
+  group: 'shardId' in server ? `shard ${String(server.shardId)}` : clusterGroup(server.clusterId),
 });
 
 /** The present record of a server; undefined if it was deleted. */

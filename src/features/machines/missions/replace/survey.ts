@@ -10,7 +10,7 @@ import { metadataNow } from '../../../../control/queries/metadata-now.ts';
 import { earlierSuccessors } from '../../catalog/successors.ts';
 import { spareNodes } from '../../core/redundancy.ts';
 import { clusterName, replicationOf, serversOn, shardName, type Fleet } from '../../queries/fleet.ts';
-import { machineServerOf } from '../steps.ts';
+import { clusterGroup, machineServerOf } from '../steps.ts';
 import { computeNeed, storageNeed, type Scope } from './needs.ts';
 import type { ReplacedManager, ReplacedServer, ReplaceParas, ReplacePrepared } from './parameters.ts';
 import { Room, type Need } from './room.ts';
@@ -52,7 +52,9 @@ export async function surveyReplacement(
     const { server, peers } = one;
     const need = needs.get(one) ?? '';
     const made = peers.filter(({ hostaddr }) => hostaddr === earlier.get(server.instanceId));
-    const siblings = servers.filter(({ group }) => group === server.group).map(({ target }) => target);
+    const siblings = servers
+      .filter(({ group, kind }) => group === server.group && kind === server.kind)
+      .map(({ target }) => target);
     try {
       if (typeof need === 'string') missing.push(`${server.name}: ${need}`);
       else if (made[0] === undefined) {
@@ -113,8 +115,8 @@ function leavingServers(scope: Scope, { shards, trees }: Fleet, wish: Wish): rea
       if (cluster.haMode !== 'no_rep')
         return { ...facts, server: { ...server, kind: 'storage' }, peers: peersAmong(one.nodes) };
       const all = shards.filter((other) => other.cluster.id === cluster.id).flatMap(({ nodes }) => nodes);
-      // While one shard is emptied, another one of its cluster could get the tables.
-      const group = `shards of ${String(cluster.id)}`;
+      // While a shard is emptied, another one of its cluster could get the tables, and the move needs its compute node.
+      const group = clusterGroup(cluster.id);
       return { ...facts, server: { ...server, kind: 'shard', group }, peers: peersAmong(all) };
     }),
   );
