@@ -44,6 +44,7 @@
 #include "constraints/deferred_key.h"
 #include "constraints/deferred_trigger.h"
 #include "constraints/whole_names.h"
+#include "definitions/distribution/stored_key.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_work.h"
 #include "definitions/replay/ddl_temporary.h"
@@ -758,6 +759,7 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 		kluster_end_tally_level(level, true);
 		kluster_commit_deferred_level(level);
 		kluster_work_end_subtransaction(mine, parent, true);
+		kluster_end_stored_keys(mine, parent, true);
 		kluster_commit_remote_level(level);
 		kluster_progress_end(level, true);
 	}
@@ -770,6 +772,7 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 		kluster_abort_notifications(mine);
 		kluster_abort_descriptors(mine);
 		kluster_work_end_subtransaction(mine, parent, false);
+		kluster_end_stored_keys(mine, parent, false);
 
 		/* Last, because only these steps wait for the shards. The later rows go first, then the DDL before them. */
 		if (proc_exit_inprogress)

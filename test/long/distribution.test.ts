@@ -83,6 +83,25 @@ const stateOf = (table: string, where = cluster) =>
 const shardIds = async (): Promise<readonly number[]> =>
   (await probe.cluster(cluster.id)).shards.map(({ id }) => id);
 
+const stops = [
+  ['cancelled', async () => installation.client.cancel(await cluster.job())],
+  ['killed', ({ pid }: Held) => Promise.resolve(process.kill(pid, 'SIGKILL'))],
+] as const;
+
+/** Returns when the cluster is healthy again. */
+async function killAt(point: string, statement: string): Promise<void> {
+  const { comps } = await probe.cluster(cluster.id);
+  await probe.onCompute(
+    comps[0] ?? expect.fail('there is no compute node'),
+    async (session) => {
+      await session.query(`SET kluster.fault_point = '${point}'`);
+      await expect(session.query(statement)).rejects.toThrow(/terminated|ECONNRESET/u);
+    },
+    'compute_superuser',
+  );
+  await expectHealthy(installation.client, patienceMs, isIdle);
+}
+
 describe('beside writers', () => {
   withCluster({});
 
@@ -138,10 +157,7 @@ describe('beside writers', () => {
     expect(await stateOf('robbed')).toEqual({ n: tableRows, shards: 0 });
   });
 
-  it.for([
-    ['cancelled', async () => installation.client.cancel(await cluster.job())],
-    ['killed', ({ pid }: Held) => Promise.resolve(process.kill(pid, 'SIGKILL'))],
-  ] as const)('%s, it leaves the table as it was', async ([table, stop]) => {
+  it.for(stops)('%s, it leaves the table as it was', async ([table, stop]) => {
     await create(table);
     const held = await cluster.hold(distribute(table));
     await stop(held);
@@ -155,16 +171,7 @@ describe('beside writers', () => {
     ['ddl_after_log', 2],
   ] as const)('killed in the switch: %s', async ([point, shards]) => {
     await cluster.create(point);
-    const { comps } = await probe.cluster(cluster.id);
-    await probe.onCompute(
-      comps[0] ?? expect.fail('there is no compute node'),
-      async (session) => {
-        await session.query(`SET kluster.fault_point = '${point}'`);
-        await expect(session.query(distribute(`public.${point}`))).rejects.toThrow(/terminated|ECONNRESET/u);
-      },
-      'compute_superuser',
-    );
-    await expectHealthy(installation.client, patienceMs, isIdle);
+    await killAt(point, distribute(`public.${point}`));
     expect(await stateOf(point)).toEqual({ n: tableRows, shards });
   });
 
@@ -183,6 +190,133 @@ describe('beside writers', () => {
   });
 });
 
+/** Creates a table that is distributed by `id`. */
+async function createDistributed(table: string, key?: string): Promise<void> {
+  await cluster.create(table, key);
+  await (await cluster.session()).query(`${distribute(table)}; ${gatedIndex(table)}`);
+}
+
+/** Its writers change `n`, so their rows move between the partitions. */
+const byN = (table: string): string => `ALTER TABLE ${table} SET (distribute_by = n, partitions = 3)`;
+
+/** The rows that are not in the partition of their key. */
+const misplacedIn = (table: string, key: string, partitions: number) =>
+  cluster.row(`SELECT count(*)::int AS n FROM ${table} WHERE NOT satisfies_hash_partition('${table}'::regclass,
+    ${String(partitions)}, right(tableoid::regclass::text, 1)::int, ${key})`);
+
+describe('a distributed table changes beside writers', () => {
+  withCluster({});
+
+  it.for([
+    ['keyed', 'PRIMARY KEY'],
+    ['keyless', ''],
+  ] as const)('another key, another number, and back: %s', async ([table, key]) => {
+    await createDistributed(table, key);
+    await cluster.whileWriting(table, async () => {
+      await online(byN(table), touch(table));
+      expect(await misplacedIn(table, 'n', 3)).toEqual({ n: 0 });
+      await online(`ALTER TABLE ${table} SET (partitions = 5)`, touch(table));
+      expect(await misplacedIn(table, 'n', 5)).toEqual({ n: 0 });
+      await online(
+        `ALTER TABLE ${table} ${key === '' ? 'RESET (distribute_by)' : 'SET (shard = all)'}`,
+        touch(table),
+      );
+    });
+    expect(await stateOf(table)).toMatchObject({ shards: 0 });
+  });
+
+  it('a global key holds while its values move between rows and shards', async () => {
+    await createDistributed('swapped');
+    const session = await cluster.session(1);
+    await session.query('ALTER TABLE swapped ADD UNIQUE (code)');
+    const going = { on: true };
+    const swap = async (): Promise<void> => {
+      for (let step = 0; going.on; step += 1) {
+        const [one, other] = [String(1 + (step % 7)), String(4990 + (step % 11))];
+        await session.query(`DO $$ DECLARE a text := (SELECT code FROM swapped WHERE id = ${one});
+          b text := (SELECT code FROM swapped WHERE id = ${other}); BEGIN
+          UPDATE swapped SET code = '' WHERE id = ${one}; UPDATE swapped SET code = a, n = n + 1 WHERE id = ${other};
+          UPDATE swapped SET code = b WHERE id = ${one}; END $$`);
+      }
+    };
+    const duplicate = () =>
+      expect(cluster.row("INSERT INTO swapped VALUES (0, '100', 0)")).rejects.toMatchObject({
+        code: '23505',
+      });
+    const change = async (): Promise<void> => {
+      for (const how of ['SET (distribute_by = n)', 'SET (distribute_by = code)', 'RESET (distribute_by)']) {
+        await online(`ALTER TABLE swapped ${how}`, duplicate);
+        await duplicate();
+      }
+    };
+    await Promise.all([swap(), change().finally(() => (going.on = false))]);
+    expect(
+      await cluster.row('SELECT count(*)::int AS n, count(DISTINCT code)::int AS codes FROM swapped'),
+    ).toEqual({
+      n: tableRows,
+      codes: tableRows,
+    });
+  });
+
+  it('the type of its key, with foreign keys', async () => {
+    await cluster.create('retyped');
+    const session = await cluster.session();
+    await session.query(`${distribute('retyped')}; ALTER TABLE retyped ADD UNIQUE (code);
+      CREATE TABLE line (id int REFERENCES retyped ON DELETE CASCADE); INSERT INTO line SELECT id FROM retyped`);
+    const retype = (how: string): Promise<void> => online(`ALTER TABLE retyped ${how}`, touch('retyped'));
+    const gated = 'ALTER n TYPE bigint USING n + gate(id::int)';
+    await cluster.whileWriting('retyped', async () => {
+      await retype(`ALTER id TYPE bigint, ${gated}`);
+      await retype(`ALTER id TYPE numeric(12), ${gated}, ADD drawn float8 DEFAULT random()`);
+      expect(await misplacedIn('retyped', 'id', 4)).toEqual({ n: 0 });
+    });
+    expect(await cluster.row('SELECT id FROM line EXCEPT SELECT id FROM retyped')).toBeUndefined();
+    await expect(
+      session.query('ALTER TABLE retyped ALTER id TYPE int USING id % 3000'),
+    ).rejects.toMatchObject({
+      code: '23505',
+      constraint: 'retyped_pkey',
+    });
+  });
+
+  it('an earlier snapshot fails, and a row that a copy has lost is found', async () => {
+    await createDistributed('watched');
+    const reader = await cluster.session(1);
+    await online(byN('watched'), () => reader.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1'));
+    await expect(reader.query('SELECT count(*) FROM watched')).rejects.toMatchObject({ code: '40001' });
+    await reader.query('ROLLBACK; UPDATE watched SET n = 0');
+    const held = await cluster.hold('ALTER TABLE watched SET (shard = all)');
+    const { primary } = (await probe.cluster(cluster.id)).shards[1] ?? expect.fail('there is no shard');
+    const copy = (await cluster.leftovers()).at(-1) ?? expect.fail('there is no copy');
+    await probe.onStorage(primary, (session) =>
+      session.query(`DELETE FROM \`postgres_$$_public\`.${copy} LIMIT 1`),
+    );
+    await held.open();
+    expect(String(await held.outcome)).toContain('are different in the copy');
+    expect(await stateOf('watched')).toEqual({ n: tableRows, shards: 2 });
+  });
+
+  it.for(stops)('%s, it leaves the table as it was', async ([table, stop]) => {
+    await createDistributed(table);
+    const held = await cluster.hold(byN(table));
+    await stop(held);
+    expect(await held.outcome).not.toBeNull();
+    await expectHealthy(installation.client, patienceMs, isIdle);
+    expect(await stateOf(table)).toEqual({ n: tableRows, shards: 2 });
+    expect(await misplacedIn(table, 'id', 4)).toEqual({ n: 0 });
+  });
+
+  it.for([
+    ['ddl_before_log', 'id', 4],
+    ['ddl_after_log', 'n', 3],
+  ] as const)('killed in the switch: %s', async ([point, key, partitions]) => {
+    await createDistributed(point);
+    await killAt(point, byN(`public.${point}`));
+    expect(await stateOf(point)).toEqual({ n: tableRows, shards: 2 });
+    expect(await misplacedIn(point, key, partitions)).toEqual({ n: 0 });
+  });
+});
+
 describe('failovers', () => {
   withCluster({ ha_mode: 'rbr', nodes: '3' });
 
@@ -195,8 +329,13 @@ describe('failovers', () => {
           'SIGKILL',
         );
     };
-    await cluster.whileWriting('failing', () => online(distribute('failing'), failOver), true);
-    await expectHealthy(installation.client, patienceMs, isIdle);
+    const change = async (): Promise<void> => {
+      for (const statement of [distribute('failing'), 'ALTER TABLE failing SET (partitions = 3)']) {
+        await online(statement, failOver);
+        await expectHealthy(installation.client, patienceMs, isIdle);
+      }
+    };
+    await cluster.whileWriting('failing', change, true);
   });
 });
 
@@ -221,7 +360,9 @@ describe('later jobs', () => {
       dst_shard_id: String(second),
       table_list: ['postgres.public.past_p0'],
     });
-    moments.push([await timeAfterCommits(), 2]);
+    await online(byN('past'), async () => moments.push([await timeAfterCommits(), 2]));
+    await online(`ALTER TABLE past SET (shard = ${String(second)})`, touch('past'));
+    moments.push([await timeAfterCommits(), 0]);
     for (const [time, shards] of moments) {
       const target = await createCluster({ comps: '1' });
       await installation.done('cluster_restore', {

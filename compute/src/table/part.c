@@ -7,11 +7,18 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "catalog/dependency.h"
+#include "catalog/pg_attrdef.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_constraint.h"
 #include "catalog/pg_depend.h"
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_partitioned_table.h"
+#include "catalog/pg_trigger.h"
+#include "catalog/pg_type.h"
+#include "commands/comment.h"
 #include "miscadmin.h"
+#include "nodes/parsenodes.h"
+#include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
@@ -105,6 +112,105 @@ kluster_is_distributed(Oid relid)
 		if (kluster_table_of_part(lfirst_oid(cell)) == relid)
 			return true;
 	return false;
+}
+
+const PartitionBoundSpec *
+kluster_bound_of(Oid part)
+{
+	HeapTuple row = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(part));
+	bool is_null = true;
+	Datum bound =
+		row == NULL ? (Datum) 0 : SysCacheGetAttr(RELOID, row, Anum_pg_class_relpartbound, &is_null);
+
+	return is_null ? NULL : castNode(PartitionBoundSpec, stringToNode(TextDatumGetCString(bound)));
+}
+
+List *
+kluster_parts_by_remainder(Oid relid)
+{
+	List *parts = kluster_table_parts(relid);
+	List *ordered = list_copy(parts);
+	ListCell *cell;
+
+	foreach(cell, parts)
+	{
+		const PartitionBoundSpec *bound = kluster_bound_of(lfirst_oid(cell));
+
+		if (bound == NULL || bound->modulus != list_length(parts))
+			return NIL;
+		lfirst_oid(list_nth_cell(ordered, bound->remainder)) = lfirst_oid(cell);
+	}
+	return ordered;
+}
+
+static bool
+is_inherited_trigger(Oid trigger)
+{
+	Relation catalog = table_open(TriggerRelationId, AccessShareLock);
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple row;
+	bool is;
+
+	ScanKeyInit(&key, Anum_pg_trigger_oid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(trigger));
+	scan = systable_beginscan(catalog, TriggerOidIndexId, true, NULL, 1, &key);
+	row = systable_getnext(scan);
+	is = row == NULL || OidIsValid(((Form_pg_trigger) GETSTRUCT(row))->tgparentid);
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return is;
+}
+
+static bool
+comes_from_table(const FormData_pg_depend *dependency)
+{
+	HeapTuple row;
+
+	switch (dependency->classid)
+	{
+		case TypeRelationId:
+		case AttrDefaultRelationId:
+			return true;
+		case RelationRelationId:
+			/* A column that is generated depends on others. */
+			return dependency->objid == dependency->refobjid || get_rel_relispartition(dependency->objid);
+		case TriggerRelationId:
+			return is_inherited_trigger(dependency->objid);
+		case ConstraintRelationId:
+			row = SearchSysCacheCopy1(CONSTROID, ObjectIdGetDatum(dependency->objid));
+			return row == NULL || !((Form_pg_constraint) GETSTRUCT(row))->conislocal ||
+				   OidIsValid(((Form_pg_constraint) GETSTRUCT(row))->conparentid);
+		default:
+			return false;
+	}
+}
+
+bool
+kluster_has_own_object(Oid part, ObjectAddress *object)
+{
+	Relation catalog = table_open(DependRelationId, AccessShareLock);
+	ScanKeyData keys[2];
+	SysScanDesc scan;
+	HeapTuple row;
+	bool found = GetComment(part, RelationRelationId, 0) != NULL;
+
+	if (object != NULL)
+		*object = InvalidObjectAddress;
+	ScanKeyInit(&keys[0], Anum_pg_depend_refclassid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(RelationRelationId));
+	ScanKeyInit(&keys[1], Anum_pg_depend_refobjid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(part));
+	scan = systable_beginscan(catalog, DependReferenceIndexId, true, NULL, lengthof(keys), keys);
+	while (!found && HeapTupleIsValid(row = systable_getnext(scan)))
+	{
+		Form_pg_depend dependency = (Form_pg_depend) GETSTRUCT(row);
+
+		found = !comes_from_table(dependency);
+		if (found && object != NULL)
+			ObjectAddressSubSet(*object, dependency->classid, dependency->objid, dependency->objsubid);
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return found;
 }
 
 bool

@@ -12,7 +12,8 @@
 
 #include "postgres.h"
 
-#include "nodes/pg_list.h"
+#include "catalog/objectaddress.h"
+#include "nodes/parsenodes.h"
 
 extern void kluster_mark_as_part(Oid table, Oid partition);
 
@@ -21,6 +22,18 @@ extern Oid kluster_table_of_part(Oid relid);
 
 /* Their OIDs; takes no locks. NIL for any other relation. */
 extern List *kluster_table_parts(Oid relid);
+
+/* The same in the order of the remainders; NIL unless there is one for each remainder of one modulus. */
+extern List *kluster_parts_by_remainder(Oid relid);
+
+/* NULL if it is gone, or no partition any more. */
+extern const PartitionBoundSpec *kluster_bound_of(Oid part);
+
+/*
+ * Has the part something that does not come from its table, or does something else depend on it? `object` gets the first one, or
+ * InvalidObjectAddress for a comment. It can be NULL.
+ */
+extern bool kluster_has_own_object(Oid part, ObjectAddress *object);
 
 /* Does the relation have parts? */
 extern bool kluster_is_distributed(Oid relid);

@@ -192,7 +192,6 @@ test('unsupported objects are refused with their name, before anything is change
     ['CREATE TABLE bad ("bad " int)', 'white space', 'detail'],
     ['CREATE TABLE bad (a int, "A" int)', 'upper and lower case', 'detail'],
     ['ALTER DATABASE postgres RENAME TO other', 'renamed'],
-    ['ALTER TABLE split ALTER COLUMN t TYPE json USING t::json', 'needs no USING'],
   ] as const;
   for (const [statement, reason, detail] of refused) {
     const answer = detail === undefined ? failure(statement) : detailOf(statement);

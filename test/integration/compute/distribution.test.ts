@@ -79,6 +79,7 @@ test('a filled table keeps all that belongs to it, or depends on it', async () =
   const tables = await tablesAtShards(node);
   await first.query('BEGIN; ALTER TABLE item SET (distribute_by = id, partitions = 2); ROLLBACK');
   expect(await tablesAtShards(node)).toEqual(tables);
+  await first.query('ALTER TABLE item SET (distribute_by = code, partitions = 2)');
   await first.query('ALTER TABLE item SET (distribute_by = id, partitions = 3)');
   await first.query('ALTER TABLE kind SET (shard = all)');
   await first.query('ALTER TABLE line SET (distribute_by = item, partitions = 3)');
@@ -103,6 +104,35 @@ test('it can be rolled back to a savepoint, between changes of rows', async () =
     INSERT INTO k VALUES (3, NULL); ROLLBACK TO s; ALTER TABLE k SET (distribute_by = b); INSERT INTO k VALUES (4, NULL)`);
   expect(await outcome(one, 'SELECT a FROM k ORDER BY a')).toEqual([[1], [2], [4]]);
   expect(await outcome(one, 'ROLLBACK; SELECT a FROM k')).toEqual([[1]]);
+});
+
+test('its partitions are replaced and taken back on each compute node, and a rollback restores them', async () => {
+  await one.query(`CREATE TABLE again (a int, b int) WITH (distribute_by = a, partitions = 3);
+    INSERT INTO again SELECT g, -g FROM generate_series(1, 40) g`);
+  const two = await other.session();
+  const tables = await tablesAtShards(node);
+  await one.query('BEGIN; ALTER TABLE again SET (partitions = 1); ROLLBACK');
+  expect(await tablesAtShards(node)).toEqual(tables);
+  await one.query('ALTER TABLE again SET (distribute_by = b)');
+  const placed = `SELECT count(*)::int, count(DISTINCT tableoid)::int FROM again
+    WHERE satisfies_hash_partition('again'::regclass, 3, right(tableoid::regclass::text, 1)::int, b)`;
+  expect(await outcome(two, placed)).toEqual([[40, 3]]);
+  const parts = "SELECT array_agg(inhrelid)::text FROM pg_inherits WHERE inhparent = 'again'::regclass";
+  const before = await outcome(one, parts);
+  await one.query('SET kluster.small_table_rows = 0');
+  for (const same of ['distribute_by = b', 'partitions = 3'])
+    await one.query(`ALTER TABLE again SET (${same})`);
+  expect(await outcome(one, `RESET kluster.small_table_rows; ${parts}`)).toEqual(before);
+  await besideEarlierNode(node, async () =>
+    expect(await outcome(one, 'ALTER TABLE again SET (partitions = 2)')).toBe('55000'),
+  );
+  await one.query('ALTER TABLE again SET (shard = 2)');
+  expect(await outcome(two, 'SELECT sum(a)::int, min(tableoid::regclass::text) FROM again')).toEqual([
+    [820, 'again'],
+  ]);
+  expect(await rowsAt(node, 2, 'SELECT a FROM `postgres_$$_public`.again')).toHaveLength(40);
+  expect((await tablesAtShards(node)).filter((table) => /kluster_|again_p/u.test(table))).toEqual([]);
+  expect(await openIntents(node)).toBe(0);
 });
 
 test('a new table forgets a key that was rolled back', async () => {

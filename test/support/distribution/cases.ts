@@ -57,6 +57,8 @@ export const usesOfRichTable: readonly string[] = [
 ];
 
 const by = (key: string): string => `ALTER TABLE t SET (distribute_by = ${key})`;
+const distributed = 'CREATE TABLE t (a int, b int) WITH (distribute_by = a, partitions = 2)';
+const detached = `${distributed}; ALTER TABLE t DETACH PARTITION t_p1`;
 
 /** Statements, and a part of the error of the last one. */
 export const refusedDistributions: readonly (readonly [string, string])[] = [
@@ -86,6 +88,22 @@ export const refusedDistributions: readonly (readonly [string, string])[] = [
   [`CREATE TABLE t (a int); ${by('a')}, ADD b int`, 'statement of its own'],
   [`CREATE TABLE t (a int) PARTITION BY HASH (a); ${by('a')}`, 'repartition_tables'],
   ['CREATE TABLE t (a int); ALTER TABLE t RESET (distribute_by)', 'cannot reset'],
+  [`${distributed}; ALTER TABLE t RESET (partitions)`, 'cannot reset the number'],
+  [`${distributed}; ${by('c')}`, 'has no column "c"'],
+  [`${distributed}; ALTER TABLE t SET (shard = 77)`, 'no shard "77"'],
+  [`${distributed}; ALTER TABLE t SET (shard = all)`, 'needs a primary key'],
+  [`${distributed}; CREATE INDEX own ON t_p1 (b); ${by('b')}`, 'index own belongs to its partition "t_p1"'],
+  [`${distributed}; CREATE VIEW v AS TABLE t_p0; ALTER TABLE t RESET (distribute_by)`, 'view v belongs to'],
+  [
+    `${detached}; ALTER TABLE t ATTACH PARTITION t_p1 FOR VALUES WITH (MODULUS 2, REMAINDER 1); ${by('b')}`,
+    'you have added its partition',
+  ],
+  [`${detached}; ALTER TABLE t ALTER a TYPE text`, 'was detached'],
+  [`${distributed}; ALTER TABLE t ALTER a TYPE json USING to_json(a)`, 'json has no hash function'],
+  [
+    `CREATE TYPE e AS ENUM ('a'); ${distributed}; ALTER TABLE t ALTER a TYPE e USING 'a'`,
+    'differ between compute nodes',
+  ],
   ['CREATE TABLE t (a int); ALTER TABLE t SET (partitions = 2)', 'names no key'],
   ['CREATE TABLE t (a int); ALTER TABLE t SET (shard = all)', 'needs a primary key'],
 ];

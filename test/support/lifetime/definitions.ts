@@ -89,6 +89,12 @@ export const changes: readonly Change[] = [
   (life, table) => life.tryToDefine(`REINDEX TABLE ${nameOf(table)}`),
   addForeignKey,
   async (life, table) => {
+    const { random } = life;
+    const layout = `distribute_by = ${random.pick(['id', 'amount'])}, partitions = ${String(random.between(2, 4))}`;
+    if (table.isPartitioned || !(await alter(life, table, `SET (${layout})`))) return;
+    await alter(life, table, random.pick(['RESET (distribute_by)', 'SET (distribute_by = email)']));
+  },
+  async (life, table) => {
     const column = life.maker.column();
     const { sql, value } = column.type;
     const filled = life.random.pick(['', `DEFAULT ${quoteText(value(7))}`]);

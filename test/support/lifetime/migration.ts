@@ -23,12 +23,16 @@ const migrations: readonly string[] = [
   `ALTER TABLE ${table} ADD IF NOT EXISTS note text DEFAULT 'x'`,
   `ALTER TABLE ${table} ADD IF NOT EXISTS drawn float8 DEFAULT random()`,
   `ALTER TABLE ${table} DROP IF EXISTS note, DROP IF EXISTS drawn`,
+  `ALTER TABLE ${table} ALTER id TYPE bigint`,
+  `ALTER TABLE ${table} ALTER id TYPE numeric(12)`,
+  `ALTER TABLE ${table} SET (distribute_by = n, partitions = 3)`,
+  `BEGIN; ALTER TABLE ${table} SET (distribute_by = id, partitions = 2); ALTER TABLE ${table} RESET (distribute_by); COMMIT`,
   `CREATE INDEX CONCURRENTLY IF NOT EXISTS by_mark ON ${table} (mark)`,
   `BEGIN; LOCK ${table}; CREATE TABLE migrating.fresh (LIKE ${table} INCLUDING ALL);
    INSERT INTO migrating.fresh TABLE ${table}; DROP TABLE ${table}; ALTER TABLE migrating.fresh RENAME TO counter; COMMIT`,
 ];
 
-/** Comes last, because a partitioned table refuses some of the others. */
+/** Comes first. The table stays distributed unless a migration replaces it, or takes this back. */
 const distribution = `ALTER TABLE ${table} SET (distribute_by = id, partitions = 4)`;
 
 /** Errors after which an application tries again. A lost connection has no SQLSTATE. */
@@ -82,7 +86,9 @@ async function strike(life: Life, node: number, freezes: boolean): Promise<void>
 }
 
 async function expectNothingLost(session: Client, acknowledged: readonly number[]): Promise<void> {
-  const { rows: found } = await session.query<{ id: number; n: number }>(`SELECT id, n::int FROM ${table}`);
+  const { rows: found } = await session.query<{ id: number; n: number }>(
+    `SELECT id::int, n::int FROM ${table}`,
+  );
   const ids = new Set(found.map(({ id }) => id));
   expect(acknowledged.filter((id) => !ids.has(id))).toEqual([]);
   expect(found.filter(({ id }) => id <= rows)).toHaveLength(rows);
@@ -102,7 +108,7 @@ export async function migrateBesideWrites(life: Life): Promise<void> {
   const ended = new AbortController();
   const migrate = async (): Promise<void> => {
     const struck = random.between(0, 6);
-    for (const [index, migration] of [...random.shuffled(migrations).slice(0, 6), distribution].entries()) {
+    for (const [index, migration] of [distribution, ...random.shuffled(migrations).slice(0, 6)].entries()) {
       const [victim, freezes, delayMs] = [random.between(0, 1), random.next() < 0.5, random.between(0, 150)];
       const fault = `${freezes ? 'freezes' : 'kills'} the ${victim === definer ? 'migrator' : 'writer'}`;
       plan.log(`  ${migration.replaceAll(/\s+/g, ' ')}${index === struck ? `; ${fault}` : ''}`);

@@ -44,7 +44,9 @@ export const shown = (outcome: Outcome): string =>
 export const isPassing = ({ code = '' }: DatabaseError): boolean => /^(08|40|57P)/.test(code);
 
 export const withoutShard = (statement: string): string =>
-  statement.replace(/ WITH \((shard|distribute_by) = [\w, =]+\)$/, '');
+  statement
+    .replace(/ WITH \((shard|distribute_by) = [\w, =]+\)$/, '')
+    .replace(/ SET \(distribute_by = [\w, =]+\)$/, ' RESET (distribute_by)');
 
 export const selectSerials =
   "SELECT nextval(pg_get_serial_sequence($1, 'serial')) AS v FROM generate_series(1, $2)";

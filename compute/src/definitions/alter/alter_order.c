@@ -104,6 +104,18 @@ kluster_take_marks(AlterTableStmt *statement)
 	return take(statement, marks);
 }
 
+AlterTableStmt *
+kluster_take_types(AlterTableStmt *statement)
+{
+	List *types = NIL;
+	ListCell *cell;
+
+	foreach(cell, statement->cmds)
+		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_AlterColumnType)
+			types = lappend(types, lfirst(cell));
+	return take(statement, types);
+}
+
 static bool
 has_identity(const List *commands, const char *column)
 {

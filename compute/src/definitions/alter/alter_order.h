@@ -19,6 +19,9 @@ extern AlterTableStmt *kluster_take_drops(Oid relid, AlterTableStmt *statement);
 /* What can name a key or a column that the statement defines. */
 extern AlterTableStmt *kluster_take_marks(AlterTableStmt *statement);
 
+/* The changes of types, which follow the drops. */
+extern AlterTableStmt *kluster_take_types(AlterTableStmt *statement);
+
 /* Defaults and identities for new columns. Existing rows get the default of ADD COLUMN. */
 extern AlterTableStmt *kluster_take_later_defaults(AlterTableStmt *statement);
 

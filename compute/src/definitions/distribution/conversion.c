@@ -1,5 +1,5 @@
 /*
- * conversion.c: turns a sharded table into a partitioned one, only in the catalogs.
+ * conversion.c: turns a sharded table into a partitioned one and back, only in the catalogs.
  */
 #include "postgres.h"
 
@@ -8,9 +8,7 @@
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/dependency.h"
-#include "catalog/heap.h"
 #include "catalog/indexing.h"
-#include "catalog/pg_am.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_foreign_data_wrapper.h"
 #include "catalog/pg_foreign_server.h"
@@ -18,18 +16,20 @@
 #include "catalog/pg_statistic.h"
 #include "commands/cluster.h"
 #include "commands/defrem.h"
+#include "nodes/makefuncs.h"
 #include "utils/fmgroids.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
-#include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
 #include "base/assertion.h"
 #include "definitions/distribution/conversion.h"
+#include "definitions/distribution/stored_key.h"
 #include "definitions/tables/ddl_track.h"
 #include "index/index_column.h"
 #include "table/foreign_key.h"
+#include "table/table_shape.h"
 
 static HeapTuple
 copy_of(int cache, Oid oid)
@@ -84,7 +84,7 @@ convert_indexes(Relation table)
 }
 
 static void
-let_foreign_keys_be_inherited(Oid relid)
+let_foreign_keys_be_inherited(Oid relid, bool may)
 {
 	ListCell *cell;
 
@@ -92,14 +92,14 @@ let_foreign_keys_be_inherited(Oid relid)
 	{
 		HeapTuple row = copy_of(CONSTROID, ((const KlusterForeignKey *) lfirst(cell))->constraint);
 
-		((Form_pg_constraint) GETSTRUCT(row))->connoinherit = false;
+		((Form_pg_constraint) GETSTRUCT(row))->connoinherit = !may;
 		store(ConstraintRelationId, row);
 	}
 }
 
-/* They describe the same rows, which are now those of the partitions. Extended statistics come with the next sample. */
+/* They describe the same rows, which are now those of the partitions, or no longer. Extended statistics come with the next sample. */
 static void
-convert_statistics(Relation table)
+convert_statistics(Relation table, bool is_inherited)
 {
 	Relation catalog = table_open(StatisticRelationId, RowExclusiveLock);
 	ScanKeyData key;
@@ -113,8 +113,8 @@ convert_statistics(Relation table)
 	scan = systable_beginscan(catalog, StatisticRelidAttnumInhIndexId, true, NULL, 1, &key);
 	while (HeapTupleIsValid(row = systable_getnext(scan)))
 	{
-		/* Of tables that have inherited from it in the past. */
-		if (((Form_pg_statistic) GETSTRUCT(row))->stainherit)
+		/* Of the past. */
+		if (((Form_pg_statistic) GETSTRUCT(row))->stainherit == is_inherited)
 			CatalogTupleDelete(catalog, &row->t_self);
 		else
 			own = lappend(own, heap_copytuple(row));
@@ -123,20 +123,44 @@ convert_statistics(Relation table)
 	foreach(cell, own)
 	{
 		row = lfirst(cell);
-		((Form_pg_statistic) GETSTRUCT(row))->stainherit = true;
+		((Form_pg_statistic) GETSTRUCT(row))->stainherit = is_inherited;
 		CatalogTupleUpdate(catalog, &row->t_self, row);
 	}
 	table_close(catalog, RowExclusiveLock);
 	foreach(cell, RelationGetStatExtList(table))
-		RemoveStatisticsDataById(lfirst_oid(cell), false);
+		RemoveStatisticsDataById(lfirst_oid(cell), !is_inherited);
+}
+
+void
+kluster_set_relation_kind(Oid relid, char kind)
+{
+	HeapTuple row = copy_of(RELOID, relid);
+
+	((Form_pg_class) GETSTRUCT(row))->relkind = kind;
+	store(RelationRelationId, row);
+	CommandCounterIncrement();
 }
 
 static void
-change_kind(Oid relid)
+change_kind(Oid relid, char kind)
 {
-	Relation catalog = table_open(ForeignTableRelationId, RowExclusiveLock);
 	HeapTuple row = copy_of(RELOID, relid);
 	Form_pg_class form = (Form_pg_class) GETSTRUCT(row);
+
+	form->relkind = kind;
+	form->relam = InvalidOid;
+	form->relhassubclass = false;
+	/* So it gets a new sample, after its partitions if it has some. */
+	form->reltuples = -1;
+	form->relpages = 0;
+	store(RelationRelationId, row);
+	CommandCounterIncrement();
+}
+
+static void
+leave_server(Oid relid)
+{
+	Relation catalog = table_open(ForeignTableRelationId, RowExclusiveLock);
 
 	CatalogTupleDelete(catalog, &copy_of(FOREIGNTABLEREL, relid)->t_self);
 	table_close(catalog, RowExclusiveLock);
@@ -144,43 +168,6 @@ change_kind(Oid relid)
 										   DEPENDENCY_NORMAL);
 	(void) deleteDependencyRecordsForClass(RelationRelationId, relid, ForeignDataWrapperRelationId,
 										   DEPENDENCY_NORMAL);
-	form->relkind = RELKIND_PARTITIONED_TABLE;
-	/* So it gets a new sample after its partitions. */
-	form->reltuples = -1;
-	form->relpages = 0;
-	store(RelationRelationId, row);
-}
-
-static void
-store_key(Relation table, const List *columns)
-{
-	AttrNumber numbers[PARTITION_MAX_KEYS];
-	Oid classes[PARTITION_MAX_KEYS];
-	Oid collations[PARTITION_MAX_KEYS];
-	const ListCell *cell;
-
-	foreach(cell, columns)
-	{
-		int part = foreach_current_index(cell);
-		Oid type;
-		int32 modifier;
-
-		numbers[part] = get_attnum(RelationGetRelid(table), strVal(lfirst(cell)));
-		get_atttypetypmodcoll(RelationGetRelid(table), numbers[part], &type, &modifier, &collations[part]);
-		classes[part] = GetDefaultOpClass(type, HASH_AM_OID);
-	}
-	StorePartitionKey(table, PARTITION_STRATEGY_HASH, (int16) list_length(columns), numbers, NIL, classes,
-					  collations);
-}
-
-/* PostgreSQL never reads a key again while it keeps the table in its cache. So this may be one that was rolled back. */
-static void
-forget_key(Relation table)
-{
-	if (table->rd_partkeycxt != NULL)
-		MemoryContextDelete(table->rd_partkeycxt);
-	table->rd_partkeycxt = NULL;
-	table->rd_partkey = NULL;
 }
 
 void
@@ -192,15 +179,31 @@ kluster_make_partitioned(Oid relid, const List *columns)
 	KLUSTER_ASSERT(list_length(columns) <= PARTITION_MAX_KEYS);
 	remove_column_options(table);
 	convert_indexes(table);
-	let_foreign_keys_be_inherited(relid);
-	convert_statistics(table);
+	let_foreign_keys_be_inherited(relid, true);
+	convert_statistics(table, true);
 	table_close(table, NoLock);
-	change_kind(relid);
-	CommandCounterIncrement();
+	leave_server(relid);
 	/* As in CREATE TABLE, the table is without its key for a moment. PostgreSQL reads the key only when it needs it. */
+	change_kind(relid, RELKIND_PARTITIONED_TABLE);
+	kluster_store_key(relid, kluster_key_of_columns(relid, columns));
+}
+
+void
+kluster_make_sharded(Oid relid, const char *shard)
+{
+	CreateForeignTableStmt *foreign = makeNode(CreateForeignTableStmt);
+	Relation table;
+
+	KLUSTER_ASSERT(kluster_has_exclusive_lock(relid) && !get_rel_relispartition(relid));
+	kluster_remove_key(relid);
+	change_kind(relid, RELKIND_FOREIGN_TABLE);
+	foreign->servername = KLUSTER_SERVER;
+	foreign->options = list_make2(makeDefElem("shard", (Node *) makeString(pstrdup(shard)), -1),
+								  makeDefElem("managed", (Node *) makeString(pstrdup("true")), -1));
+	CreateForeignTable(foreign, relid);
 	table = table_open(relid, NoLock);
-	forget_key(table);
-	store_key(table, columns);
+	let_foreign_keys_be_inherited(relid, false);
+	convert_statistics(table, false);
 	table_close(table, NoLock);
 	CommandCounterIncrement();
 }

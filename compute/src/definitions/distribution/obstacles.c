@@ -26,9 +26,11 @@
 #include "definitions/distribution/hash_key.h"
 #include "definitions/distribution/obstacles.h"
 #include "definitions/log/ddl_store.h"
+#include "definitions/tables/ddl_place.h"
 #include "table/foreign_key.h"
 #include "table/foreign_key_entry.h"
 #include "table/mirrors.h"
+#include "table/part.h"
 #include "table/table_shape.h"
 
 #define NOT_PARTITIONED "A partitioned table cannot have one."
@@ -62,7 +64,8 @@ check_kind(Relation table)
 
 	if (table->rd_rel->relkind == RELKIND_PARTITIONED_TABLE)
 		refuse(
-			table, "it is partitioned already", "Its key and its number of partitions cannot be changed.",
+			table, "it is partitioned already",
+			"Only partitions that distribute_by has made can be replaced.",
 			"Create another table WITH (distribute_by = ...), and let the job repartition_tables fill it.");
 	if (!kluster_is_managed(relid) || kluster_names_its_place(relid))
 		refuse(table, "it only uses a table of MySQL", "This table would have to be dropped.",
@@ -202,15 +205,15 @@ check_users(Relation table)
 	table_close(catalog, AccessShareLock);
 }
 
+/* `stored`: the table, or one of its parts. */
 static void
-check_mirroring(Relation table)
+check_mirroring(const char *name, Oid stored)
 {
-	const char *name = RelationGetRelationName(table);
+	Relation table = table_open(stored, NoLock);
+	bool has_key = OidIsValid(kluster_remote_primary_key(table));
 
-	if (kluster_read_place(RelationGetRelid(table))->mirrored)
-		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-						errmsg("table \"%s\" is mirrored already", name)));
-	if (!OidIsValid(kluster_remote_primary_key(table)))
+	table_close(table, NoLock);
+	if (!has_key)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("cannot mirror table \"%s\": it needs a primary key", name),
 						errdetail("All shards must find a row by the same key."),
@@ -221,14 +224,81 @@ check_mirroring(Relation table)
 						errhint("Try again when the job has ended.")));
 }
 
-void
-kluster_refuse_obstacles(Oid relid, const KlusterDistribution *distribution)
+static void
+check_part(Relation table, Oid partition)
 {
-	Relation table = table_open(relid, NoLock);
+	const char *name = RelationGetRelationName(table);
+	ObjectAddress object;
+
+	if (!OidIsValid(kluster_table_of_part(partition)))
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot change the distribution of table \"%s\": you have added its partition \"%s\"",
+						name, get_rel_name(partition)),
+				 errdetail("All partitions would be replaced."),
+				 errhint("Detach it, or hand it over with SET (partitions = <the present number>).")));
+	if (kluster_has_own_object(partition, &object))
+		ereport(ERROR,
+				(errcode(ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST),
+				 errmsg("cannot change the distribution of table \"%s\": %s belongs to its partition \"%s\"",
+						name, OidIsValid(object.classId) ? getObjectDescription(&object, false) : "a comment",
+						get_rel_name(partition)),
+				 errdetail("All partitions are replaced, so it would be lost."),
+				 errhint("Drop it, or define it for the table.")));
+}
+
+/* The new partitions would enforce it, although the rows may violate it. */
+static void
+check_valid_keys(Relation table)
+{
+	ListCell *cell;
+
+	foreach(cell, RelationGetIndexList(table))
+		if (!get_index_isvalid(lfirst_oid(cell)))
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("cannot change the distribution of table \"%s\": its index \"%s\" is not valid",
+							RelationGetRelationName(table), get_rel_name(lfirst_oid(cell))),
+					 errhint("Drop the index, or complete it with REINDEX.")));
+}
+
+static void
+check_distributed(Relation table, const KlusterDistribution *distribution)
+{
+	List *partitions = find_inheritance_children(RelationGetRelid(table), NoLock);
+	const char *name = RelationGetRelationName(table);
+	ListCell *cell;
+
+	if (kluster_store_has_nodes_before(9))
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("cannot change the distribution of table \"%s\" yet", name),
+						errdetail("A compute node of the cluster has an extension before 1.9."),
+						errhint("Update and restart all compute nodes first.")));
+	foreach(cell, partitions)
+		check_part(table, lfirst_oid(cell));
+	check_valid_keys(table);
+	kluster_check_key_columns_of(table, distribution->columns);
+	if (distribution->partitions == 0 && table->rd_rel->relispartition)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("cannot reset the distribution of table \"%s\": it is a partition", name),
+						errhint("Detach it, reset its distribution, and attach it again.")));
+	if (distribution->shard != NULL)
+		kluster_check_shard(distribution->shard);
+	if (distribution->shard != NULL && strcmp(distribution->shard, "all") == 0)
+		check_mirroring(name, linitial_oid(partitions));
+}
+
+static void
+check_undistributed(Relation table, const KlusterDistribution *distribution)
+{
+	Oid relid = RelationGetRelid(table);
 
 	check_kind(table);
+	if (distribution->partitions == 0 && kluster_read_place(relid)->mirrored)
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("table \"%s\" is mirrored already", RelationGetRelationName(table))));
 	if (distribution->partitions == 0)
-		check_mirroring(table);
+		check_mirroring(RelationGetRelationName(table), relid);
 	else
 	{
 		if (distribution->columns == NIL)
@@ -241,6 +311,17 @@ kluster_refuse_obstacles(Oid relid, const KlusterDistribution *distribution)
 		if (kluster_store_has_nodes_before(9))
 			check_users(table);
 	}
+}
+
+void
+kluster_refuse_obstacles(Oid relid, const KlusterDistribution *distribution)
+{
+	Relation table = table_open(relid, NoLock);
+
+	if (kluster_is_distributed(relid))
+		check_distributed(table, distribution);
+	else
+		check_undistributed(table, distribution);
 	table_close(table, NoLock);
 }
 

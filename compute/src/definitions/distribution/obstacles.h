@@ -1,5 +1,5 @@
 /*
- * obstacles.h: what keeps an existing table from being distributed or mirrored.
+ * obstacles.h: what keeps an existing table from being distributed or mirrored, or from getting another distribution.
  */
 #ifndef KLUSTER_OBSTACLES_H
 #define KLUSTER_OBSTACLES_H

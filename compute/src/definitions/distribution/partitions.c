@@ -102,12 +102,10 @@ kluster_covers_parts(Oid relid)
 static int
 remainder_of(Oid part)
 {
-	HeapTuple row = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(part));
-	bool is_null;
-	Datum bound = SysCacheGetAttr(RELOID, row, Anum_pg_class_relpartbound, &is_null);
+	const PartitionBoundSpec *bound = kluster_bound_of(part);
 
-	KLUSTER_ASSERT(!is_null);
-	return castNode(PartitionBoundSpec, stringToNode(TextDatumGetCString(bound)))->remainder;
+	KLUSTER_ASSERT(bound != NULL);
+	return bound->remainder;
 }
 
 static bool

@@ -9,6 +9,7 @@
 #include "tcop/tcopprot.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
+#include "utils/lsyscache.h"
 #include "utils/varlena.h"
 
 #include "base/ddl_settings.h"
@@ -16,6 +17,8 @@
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_store.h"
+#include "definitions/replay/concurrent_ddl.h"
+#include "table/part.h"
 #include "table/shown/dumped_table.h"
 #include "table/table_shape.h"
 
@@ -268,34 +271,53 @@ names_own_parameter(const AlterTableStmt *statement)
 	return false;
 }
 
-/* For a partitioned table, `shard = all` only concerns new partitions (ddl_move.h). */
-static bool
-mirrors_table(const AlterTableStmt *statement)
+/*
+ * The value of `shard` if it mirrors the table, or takes its distribution back; otherwise NULL. For other partitioned tables it
+ * moves the partitions, or concerns new ones (ddl_move.h).
+ */
+static char *
+new_place(const AlterTableStmt *statement)
 {
 	const AlterTableCmd *command = list_length(statement->cmds) == 1 ? linitial(statement->cmds) : NULL;
 	DefElem *parameter;
 	Oid relid;
 
 	if (command == NULL || command->subtype != AT_SetRelOptions || list_length(parameters_of(command)) != 1)
-		return false;
+		return NULL;
 	parameter = linitial(parameters_of(command));
-	if (!is_named(parameter, "shard") || parameter->arg == NULL ||
-		strcmp(defGetString(parameter), "all") != 0)
-		return false;
+	if (!is_named(parameter, "shard") || parameter->arg == NULL)
+		return NULL;
 	relid = RangeVarGetRelid(statement->relation, NoLock, true);
-	return OidIsValid(relid) && kluster_is_sharded(relid);
+	if (kluster_is_sharded(relid) ? strcmp(defGetString(parameter), "all") == 0
+								  : kluster_is_distributed(relid) && !get_rel_relispartition(relid))
+		return defGetString(parameter);
+	return NULL;
 }
 
 bool
 kluster_asks_for_distribution(const AlterTableStmt *statement)
 {
-	if (kluster_replaying())
-		return kluster_is_decided(DECISION) && (names_own_parameter(statement) || mirrors_table(statement));
-	return names_own_parameter(statement) || mirrors_table(statement);
+	return (!kluster_replaying() || kluster_is_decided(DECISION)) &&
+		   (names_own_parameter(statement) || new_place(statement) != NULL);
 }
 
 static KlusterDistribution *
-read_alteration(const AlterTableStmt *statement)
+read_reset(Oid relid, const List *parameters)
+{
+	if (find(parameters, KEY) == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot reset the number of partitions of table \"%s\"", get_rel_name(relid)),
+				 errhint("Use SET (" COUNT " = ...), or RESET (" KEY ") for a table without partitions.")));
+	if (!kluster_is_distributed(relid))
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("cannot reset the distribution of table \"%s\"", get_rel_name(relid)),
+						errdetail("It has no partitions that " KEY " has made.")));
+	return palloc0(sizeof(KlusterDistribution));
+}
+
+static KlusterDistribution *
+read_alteration(Oid relid, const AlterTableStmt *statement)
 {
 	const char *table = statement->relation->relname;
 	const AlterTableCmd *command = linitial_node(AlterTableCmd, statement->cmds);
@@ -303,26 +325,28 @@ read_alteration(const AlterTableStmt *statement)
 	KlusterDistribution *distribution =
 		read_parameters(table, command->subtype == AT_SetRelOptions ? parameters : NIL);
 
-	if (list_length(statement->cmds) == 1 && command->subtype == AT_ResetRelOptions)
-		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("cannot reset the distribution of table \"%s\"", table),
-						errdetail("A partitioned table stays partitioned."),
-						errhint("Create another table, and let the job repartition_tables fill it.")));
 	if (list_length(statement->cmds) > 1 ||
 		list_length(parameters) > (find(parameters, KEY) != NULL) + (find(parameters, COUNT) != NULL))
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("cannot distribute table \"%s\" and change something else in one statement", table),
 				 errhint("Use a statement of its own for SET (" KEY " = ...).")));
+	if (command->subtype == AT_ResetRelOptions)
+		return read_reset(relid, parameters);
+	if (find(parameters, COUNT) == NULL && kluster_is_distributed(relid))
+		distribution->partitions = kluster_bound_of(linitial_oid(kluster_table_parts(relid)))->modulus;
 	return distribution;
 }
 
 KlusterDistribution *
-kluster_read_distribution(const AlterTableStmt *statement)
+kluster_read_distribution(Oid relid, const AlterTableStmt *statement)
 {
-	KlusterDistribution *distribution =
-		names_own_parameter(statement) ? read_alteration(statement) : palloc0(sizeof(KlusterDistribution));
+	KlusterDistribution *distribution = names_own_parameter(statement) ? read_alteration(relid, statement)
+																	   : palloc0(sizeof(KlusterDistribution));
 
+	distribution->shard = new_place(statement);
+	if (!names_own_parameter(statement) && distribution->shard == NULL)
+		kluster_fail_for_concurrent_ddl("Another transaction has changed the distribution of the table.");
 	require_current_nodes(statement->relation->relname);
 	if (!kluster_replaying())
 		kluster_decide(DECISION);

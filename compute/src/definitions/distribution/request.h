@@ -12,8 +12,9 @@
 
 typedef struct KlusterDistribution
 {
-	List *columns;	/* of String; NIL if the statement has PARTITION BY, or mirrors the table */
-	int partitions; /* 0: the table is mirrored */
+	List *columns;	/* of String; NIL if the statement has PARTITION BY, or names no key */
+	int partitions; /* 0: the table is mirrored, or on one shard */
+	char *shard;	/* then its id, or "all"; NULL: any shard */
 } KlusterDistribution;
 
 /* Adds the parameters for which a dump has comments (table/shown/dumped_table.h). `source`: the text of the statement. */
@@ -25,11 +26,11 @@ extern void kluster_read_dumped_distribution(CreateStmt *statement, const char *
  */
 extern KlusterDistribution *kluster_take_distribution(CreateStmt *statement);
 
-/* Does the statement ask to distribute or to mirror an existing table, also in a wrong way? */
+/* Does the statement ask to distribute or to mirror an existing table, or to change its distribution, also in a wrong way? */
 extern bool kluster_asks_for_distribution(const AlterTableStmt *statement);
 
-/* Reads such a statement, and records it for the other compute nodes. */
-extern KlusterDistribution *kluster_read_distribution(const AlterTableStmt *statement);
+/* Reads such a statement for a locked table, and records it for the other compute nodes. */
+extern KlusterDistribution *kluster_read_distribution(Oid relid, const AlterTableStmt *statement);
 
 /* Refuses the parameters in a statement that stays on this compute node. */
 extern void kluster_refuse_local_distribution(const Node *statement);

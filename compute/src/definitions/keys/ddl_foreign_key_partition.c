@@ -320,9 +320,19 @@ refuse_if_pending(Oid constraint, Oid partition)
 }
 
 void
-kluster_keep_foreign_keys(Oid partition)
+kluster_drop_entries_for(Oid partition)
 {
 	List *referring = NIL;
+	ListCell *cell;
+
+	foreach(cell, kluster_compute_keys_to(partition))
+		referring = lappend_oid(referring, ((const KlusterForeignKeyEntry *) lfirst(cell))->constraint);
+	drop_for_partitions(referring);
+}
+
+void
+kluster_keep_foreign_keys(Oid partition)
+{
 	ListCell *cell;
 
 	foreach(cell, kluster_own_foreign_keys(partition))
@@ -337,9 +347,8 @@ kluster_keep_foreign_keys(Oid partition)
 		refer_to_partitions(constraint);
 	}
 	/* PostgreSQL would check the rows for these entries. For an entry of the log, the tables may be gone from the shards. */
-	foreach(cell, kluster_replaying() ? kluster_compute_keys_to(partition) : NIL)
-		referring = lappend_oid(referring, ((const KlusterForeignKeyEntry *) lfirst(cell))->constraint);
-	drop_for_partitions(referring);
+	if (kluster_replaying())
+		kluster_drop_entries_for(partition);
 	CommandCounterIncrement();
 }
 

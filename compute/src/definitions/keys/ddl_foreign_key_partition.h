@@ -30,6 +30,9 @@ extern List *kluster_inherit_foreign_keys(Oid parent, Oid partition);
 /* Refuses a partition to which its own partitioned table refers. PostgreSQL does too, but will not see the key. */
 extern void kluster_check_attachable(Oid parent, Oid partition);
 
+/* Drops the entries that a partition has for the foreign keys to its table, without a check of the rows. */
+extern void kluster_drop_entries_for(Oid partition);
+
 /* Makes inherited foreign keys its own. Call it before PostgreSQL detaches the partition. */
 extern void kluster_keep_foreign_keys(Oid partition);
 

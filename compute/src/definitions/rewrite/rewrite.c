@@ -13,6 +13,7 @@
 #include "definitions/keys/ddl_overflow.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
+#include "definitions/log/ddl_work.h"
 #include "definitions/rewrite/rewrite.h"
 #include "definitions/rewrite/rewrite_attempt.h"
 #include "definitions/rewrite/rewrite_copy.h"
@@ -31,6 +32,7 @@
 #include "definitions/tables/table_size.h"
 #include "remote/statements/progress.h"
 #include "table/foreign_key.h"
+#include "table/part.h"
 #include "table/shape_foreign_key.h"
 
 #define BATCH_ROWS 2000
@@ -119,7 +121,8 @@ fill_copy(const KlusterRewrite *rewrite, KlusterPace *pace)
 		MemoryContextSwitchTo(own);
 		error = kluster_try_through_failover(copy_batch, &batch);
 		if (error != NULL && batch.written.is_writing)
-			kluster_raise_unfit_rows(rewrite->after->relid, error->sqlerrcode, error->message);
+			kluster_raise_unfit_rows(kluster_refusing_table(rewrite, error->message), error->sqlerrcode,
+									 error->message);
 		if (error != NULL)
 			ReThrowError(error);
 		kluster_progress_add(batch.written.rows);
@@ -139,15 +142,16 @@ create_copies(const List *rewrites)
 	uint64 rows = 0;
 	const ListCell *cell;
 
-	kluster_progress_begin(((const KlusterRewrite *) linitial(rewrites))->after->relid, "copying rows");
+	kluster_progress_begin(((const KlusterRewrite *) linitial(rewrites))->relid, "copying rows");
 	foreach(cell, rewrites)
 	{
 		KlusterRewrite *rewrite = lfirst(cell);
 
 		rewrite->shards = kluster_shards_of(rewrite->before);
 		rows += kluster_estimated_rows(rewrite->before);
-		kluster_create_copy(rewrite);
 	}
+	foreach(cell, kluster_copies_of(rewrites))
+		kluster_create_copy(lfirst(cell));
 	kluster_progress_report("copying rows", 0, rows);
 }
 
@@ -181,16 +185,27 @@ put_aside(KlusterRewrite *rewrite)
 }
 
 static void
+put_new_in_place(const KlusterRewrite *copy)
+{
+	ListCell *cell;
+
+	foreach(cell, copy->shards)
+	{
+		uint32 shard = (uint32) lfirst_int(cell);
+
+		if (kluster_work_drops(shard, copy->after->database, copy->after->table))
+			kluster_work_set_aside(shard, copy->after->database, copy->after->table);
+		kluster_finish_copy(copy, shard);
+		kluster_put_in_place(copy->after, shard, &copy->copy, NULL, false);
+	}
+}
+
+static void
 put_in_place(const KlusterRewrite *rewrite)
 {
 	ListCell *cell;
 
 	KLUSTER_ASSERT(rewrite->aside.table != NULL && rewrite->source == rewrite->aside.table);
-	if (rewrite->copies != NIL)
-	{
-		kluster_put_copies_in_place(rewrite);
-		return;
-	}
 	foreach(cell, rewrite->shards)
 	{
 		kluster_finish_copy(rewrite, (uint32) lfirst_int(cell));
@@ -232,15 +247,22 @@ replace_tables(const List *rewrites)
 	if (kluster_is_online())
 		kluster_copy_last_changes();
 	else
-		foreach(cell, rewrites)
-		{
-			fill_copy(lfirst(cell), pace);
-			kluster_analyze_copy(lfirst(cell));
-		}
-	foreach(cell, rewrites)
 	{
+		foreach(cell, rewrites)
+			fill_copy(lfirst(cell), pace);
+		foreach(cell, kluster_copies_of(rewrites))
+			kluster_analyze_copy(lfirst(cell));
+	}
+	foreach(cell, rewrites)
 		free_table(lfirst(cell));
-		put_in_place(lfirst(cell));
+	foreach(cell, kluster_copies_of(rewrites))
+	{
+		const KlusterRewrite *copy = lfirst(cell);
+
+		if (copy->is_new)
+			put_new_in_place(copy);
+		else
+			put_in_place(copy);
 	}
 }
 
@@ -263,11 +285,34 @@ shape_for_copy(const KlusterTableShape *before)
 	return shape;
 }
 
+/* The rewrites of all parts of a table whose rows get other hashes. */
+static List *
+plan_moves(Oid relid, const List *known, List **counters)
+{
+	List *parts = kluster_parts_by_remainder(relid);
+	KlusterSpread *spread = kluster_begin_spread(relid, list_length(parts));
+	const ListCell *part;
+	const ListCell *cell;
+
+	foreach(part, parts)
+	{
+		KlusterTableShape *before = kluster_shape_at_shards(lfirst_oid(part));
+
+		KLUSTER_ASSERT(before != NULL);
+		foreach(cell, known)
+			if (((const KlusterKnown *) lfirst(cell))->relid == before->relid)
+				(void) kluster_plan_rewrite(before, shape_for_copy(before), lfirst(cell), counters, spread);
+	}
+	kluster_complete_spread(spread);
+	return spread->sources;
+}
+
 static List *
 plan_rewrites(const List *known)
 {
 	List *rewrites = NIL;
 	List *counters = NIL;
+	List *moving = NIL;
 	const ListCell *cell;
 
 	foreach(cell, known)
@@ -278,10 +323,17 @@ plan_rewrites(const List *known)
 
 		if (before == NULL)
 			continue;
-		rewrite = kluster_plan_rewrite(before, shape_for_copy(before), table, &counters);
+		if (kluster_retyping_moves_rows(table->relid))
+		{
+			moving = list_append_unique_oid(moving, kluster_table_of_part(table->relid));
+			continue;
+		}
+		rewrite = kluster_plan_rewrite(before, shape_for_copy(before), table, &counters, NULL);
 		if (rewrite != NULL)
 			rewrites = lappend(rewrites, rewrite);
 	}
+	foreach(cell, moving)
+		rewrites = list_concat(rewrites, plan_moves(lfirst_oid(cell), known, &counters));
 	return rewrites;
 }
 
@@ -311,7 +363,7 @@ kluster_rewrite_tables(const List *known)
 }
 
 void
-kluster_spread_table(KlusterTableShape *before, const List *tables)
+kluster_spread_table(Oid relid, const List *former, const List *tables)
 {
 	MemoryContext caller = MemoryContextSwitchTo(kluster_track_context());
 	List *shapes = NIL;
@@ -319,13 +371,14 @@ kluster_spread_table(KlusterTableShape *before, const List *tables)
 	const ListCell *cell;
 
 	kluster_review_overflows();
-	kluster_untrack(before->relid);
+	foreach(cell, former)
+		kluster_untrack(((const KlusterTableShape *) lfirst(cell))->relid);
 	foreach(cell, tables)
 	{
 		shapes = lappend(shapes, kluster_read_shape(lfirst_oid(cell)));
 		kluster_untrack(lfirst_oid(cell));
 	}
-	rewrites = choose_rewrites(list_make1(kluster_plan_spreading(before, shapes)));
+	rewrites = choose_rewrites(kluster_plan_spreading(relid, former, shapes));
 	MemoryContextSwitchTo(caller);
 	kluster_settle_dropped_keys();
 	replace_tables(rewrites);

@@ -30,9 +30,10 @@ extern void kluster_rewrite_tables(const List *known);
 extern void kluster_rewrite_outgrown_tables(void);
 
 /*
- * Takes the rows of a table into other MySQL tables (rewrite_spread.h). `tables`: the OIDs of its new hash partitions by remainder,
- * or its own if it is mirrored now. They are only in the catalogs so far, and no shard enforces their foreign keys.
+ * Takes the rows of a table into other MySQL tables (rewrite_spread.h). `former`: the shapes of the table or of its parts before the
+ * statement. `tables`: the OIDs of its new hash partitions by remainder, or its own if it has none. They are only in the catalogs so
+ * far, and no shard enforces their foreign keys.
  */
-extern void kluster_spread_table(KlusterTableShape *before, const List *tables);
+extern void kluster_spread_table(Oid relid, const List *former, const List *tables);
 
 #endif

@@ -13,7 +13,9 @@
 #include "definitions/rewrite/rewrite_spread.h"
 #include "definitions/tables/ddl_shards.h"
 #include "remote/connection.h"
+#include "remote/statements/progress.h"
 #include "remote/statements/result.h"
+#include "table/keys/key_size.h"
 #include "table/keys/overflow.h"
 #include "table/shape_foreign_key.h"
 #include "table/shape_text.h"
@@ -25,6 +27,9 @@
 
 /* They follow the fields of the table, and the columns of the copy. */
 #define STAMPS "," KLUSTER_BIRTH "," KLUSTER_ROW_VERSION
+
+/* Their defaults, for a source of a spread that has none. */
+#define NO_STAMPS ",0,2"
 
 static void *
 extended(const void *items, int count, int more, Size size)
@@ -49,18 +54,23 @@ add_key(KlusterTableShape *shape, char *name, int count)
 static void
 add_former_key(KlusterTableShape *shape, const KlusterRewrite *rewrite)
 {
-	KlusterKeyShape *key = add_key(shape, FORMER_KEY, list_length(rewrite->key));
+	int first = kluster_has_origins(rewrite) ? 1 : 0;
+	KlusterKeyShape *key = add_key(shape, FORMER_KEY, first + list_length(rewrite->key));
 
-	key->unique = true;
 	for (int i = 0; i < key->column_count; i++)
 	{
 		KlusterColumnShape *column = &shape->columns[shape->column_count++];
 
 		column->number = (AttrNumber) (rewrite->new_row->natts + 1 + i);
-		column->name = kluster_key_in_copy(rewrite, i);
-		column->type = ((const KlusterField *) list_nth(rewrite->key, i))->type;
+		column->name = i < first ? KLUSTER_ORIGIN : kluster_key_in_copy(rewrite, i - first);
+		column->type =
+			i < first ? "smallint" : ((const KlusterField *) list_nth(rewrite->key, i - first))->type;
 		key->columns[i] = column->number;
 	}
+	/* A key that fills a whole index leaves no room for the origin. */
+	key->unique = first == 0;
+	if (!key->unique)
+		kluster_fit_key(shape, key, true);
 }
 
 static char *
@@ -73,7 +83,7 @@ lasting_name(int key)
 static bool
 is_doubled(const KlusterRewrite *rewrite, int key)
 {
-	return rewrite->after->keys[key].deferrable && !rewrite->is_spread;
+	return rewrite->after->keys[key].deferrable && !rewrite->is_new;
 }
 
 /*
@@ -87,8 +97,8 @@ shape_of_copy(const KlusterRewrite *rewrite)
 	KlusterTableShape *shape = extended(after, 1, 0, sizeof(KlusterTableShape));
 
 	shape->table = rewrite->copy.table;
-	shape->columns =
-		extended(after->columns, after->column_count, list_length(rewrite->key), sizeof(KlusterColumnShape));
+	shape->columns = extended(after->columns, after->column_count, list_length(rewrite->key) + 1,
+							  sizeof(KlusterColumnShape));
 	shape->keys = extended(after->keys, after->key_count, after->key_count + after->foreign_key_count + 1,
 						   sizeof(KlusterKeyShape));
 	shape->foreign_key_count = 0;
@@ -122,11 +132,8 @@ kluster_create_copy(KlusterRewrite *rewrite)
 {
 	ListCell *cell;
 
-	if (rewrite->copies != NIL)
-	{
-		kluster_create_copies(rewrite);
-		return;
-	}
+	if (rewrite->is_new)
+		kluster_make_room_for_copy(rewrite);
 	rewrite->copy = kluster_passing_table("kluster_copy");
 	kluster_name_foreign_keys(NULL, rewrite->after, 0, kluster_work_mark);
 	foreach(cell, rewrite->shards)
@@ -142,10 +149,11 @@ kluster_create_copy(KlusterRewrite *rewrite)
 							  .table = rewrite->copy.table,
 							  .mark = rewrite->copy.mark};
 
-		if (rewrite->is_spread)
+		if (rewrite->is_new)
 			create.sql = psprintf("%s%s", kluster_ensure_database(create.shard, create.database), create.sql);
 		kluster_work_do(&create);
 	}
+	kluster_progress_beat();
 }
 
 static void
@@ -160,7 +168,7 @@ execute_on_shards(const KlusterRewrite *rewrite, const char *sql)
 void
 kluster_delete_from_copy(const KlusterRewrite *rewrite, const KlusterRows *rows)
 {
-	if (rewrite->copies != NIL)
+	if (rewrite->spread != NULL)
 		kluster_delete_from_copies(rewrite, rows);
 	else
 		execute_on_shards(rewrite, psprintf("DELETE FROM %s WHERE %s", kluster_aliased(rewrite, true),
@@ -191,12 +199,14 @@ KlusterResult *
 kluster_read_rows(const KlusterRewrite *rewrite, const KlusterRows *rows)
 {
 	KlusterConnection *connection = kluster_ddl_connection((uint32) linitial_int(rewrite->shards));
+	const char *stamps = rewrite->before->stamps != KLUSTER_NO_STAMPS ? STAMPS
+						 : rewrite->spread != NULL					  ? NO_STAMPS
+																	  : "";
 	KlusterResult *result =
-		kluster_query(connection, psprintf("SELECT %s%s FROM %s FORCE INDEX (PRIMARY) WHERE %s",
-										   kluster_fields_text(rewrite),
-										   rewrite->before->stamps == KLUSTER_NO_STAMPS ? "" : STAMPS,
-										   kluster_aliased(rewrite, false),
-										   kluster_rows_condition(rewrite, rows, false)));
+		kluster_query(connection,
+					  psprintf("SELECT %s%s FROM %s FORCE INDEX (PRIMARY) WHERE %s",
+							   kluster_fields_text(rewrite), stamps, kluster_aliased(rewrite, false),
+							   kluster_rows_condition(rewrite, rows, false)));
 
 	/* The shard must not wait for slow expressions. */
 	kluster_keep_rows(connection);
@@ -217,6 +227,11 @@ kluster_begin_copy_insert(StringInfo sql, const KlusterRewrite *rewrite)
 	initStringInfo(sql);
 	appendStringInfo(sql, "%s INTO %s ", rewrite->keeps_unique ? "REPLACE" : "INSERT",
 					 kluster_table_text(rewrite->after->database, rewrite->copy.table));
+	if (kluster_has_origins(rewrite))
+	{
+		appendStringInfoString(sql, "(" KLUSTER_ORIGIN);
+		separator = ',';
+	}
 	for (int i = 0; kluster_has_former_key(rewrite) && i < list_length(rewrite->key); i++)
 	{
 		appendStringInfoChar(sql, separator);
@@ -271,7 +286,8 @@ insert_rows(const KlusterRewrite *rewrite, const KlusterRows *rows, KlusterWritt
 		CHECK_FOR_INTERRUPTS();
 		if (sql.len > start)
 			appendStringInfoChar(&sql, ',');
-		kluster_append_new_row(&sql, computation, values, lengths);
+		kluster_compute_row(computation, values, lengths);
+		kluster_append_new_row(&sql, computation, computation, 0, values, lengths);
 		written->rows++;
 		if (sql.len >= STATEMENT_BYTES)
 			send_rows(rewrite, &sql, start, written);
@@ -285,10 +301,26 @@ insert_rows(const KlusterRewrite *rewrite, const KlusterRows *rows, KlusterWritt
 void
 kluster_insert_into_copy(const KlusterRewrite *rewrite, const KlusterRows *rows, KlusterWritten *written)
 {
-	if (rewrite->copies != NIL)
+	if (rewrite->spread != NULL)
 		kluster_insert_into_copies(rewrite, rows, written);
 	else
 		insert_rows(rewrite, rows, written);
+}
+
+/* MySQL names a violated key together with its table. */
+Oid
+kluster_refusing_table(const KlusterRewrite *rewrite, const char *message)
+{
+	ListCell *cell;
+
+	foreach(cell, rewrite->spread == NULL ? NIL : rewrite->spread->copies)
+	{
+		const KlusterRewrite *copy = lfirst(cell);
+
+		if (strstr(message, psprintf("'%s.", copy->copy.table)) != NULL)
+			return copy->after->relid;
+	}
+	return rewrite->after->relid;
 }
 
 void
@@ -296,9 +328,7 @@ kluster_analyze_copy(const KlusterRewrite *rewrite)
 {
 	ListCell *cell;
 
-	foreach(cell, rewrite->copies)
-		kluster_analyze_copy(lfirst(cell));
-	foreach(cell, rewrite->copies == NIL ? rewrite->shards : NIL)
+	foreach(cell, rewrite->shards)
 		(void) kluster_has_row(kluster_ddl_connection((uint32) lfirst_int(cell)),
 							   psprintf("ANALYZE LOCAL TABLE %s",
 										kluster_table_text(rewrite->after->database, rewrite->copy.table)));
@@ -337,6 +367,8 @@ kluster_finish_copy(const KlusterRewrite *rewrite, uint32 shard)
 	}
 	if (!rewrite->keeps_key)
 		appendStringInfoString(&keys, ", DROP INDEX " FORMER_KEY);
+	if (kluster_has_origins(rewrite))
+		appendStringInfoString(&columns, ", DROP COLUMN " KLUSTER_ORIGIN);
 	for (int i = 0; !rewrite->keeps_key && i < list_length(rewrite->key); i++)
 		appendStringInfo(&columns, ", DROP COLUMN %s", kluster_key_in_copy(rewrite, i));
 	if (!rewrite->keeps_key && rewrite->after->column_count == 0)

@@ -20,7 +20,7 @@ typedef struct KlusterWritten
 	bool is_writing; /* so an error is about the rows of the copy, and does not come from an expression */
 } KlusterWritten;
 
-/* Creates the empty copy. */
+/* Creates the empty copy of one of kluster_copies_of(). */
 extern void kluster_create_copy(KlusterRewrite *rewrite);
 
 extern void kluster_delete_from_copy(const KlusterRewrite *rewrite, const KlusterRows *rows);
@@ -37,6 +37,9 @@ extern void kluster_begin_copy_insert(StringInfo sql, const KlusterRewrite *rewr
 /* Computes the rows of the copy from those that the table has now. */
 extern void
 kluster_insert_into_copy(const KlusterRewrite *rewrite, const KlusterRows *rows, KlusterWritten *written);
+
+/* The table for whose copy a shard has refused rows with this message. */
+extern Oid kluster_refusing_table(const KlusterRewrite *rewrite, const char *message);
 
 /* InnoDB has computed its statistics at the first rows. Until it does so again, MySQL would prefer scans to the indexes. */
 extern void kluster_analyze_copy(const KlusterRewrite *rewrite);

@@ -93,8 +93,8 @@ char *
 kluster_aliased(const KlusterRewrite *rewrite, bool in_copy)
 {
 	return psprintf("%s AS %s",
-					kluster_table_text(rewrite->before->database,
-									   in_copy ? rewrite->copy.table : rewrite->source),
+					in_copy ? kluster_table_text(rewrite->after->database, rewrite->copy.table)
+							: kluster_table_text(rewrite->before->database, rewrite->source),
 					in_copy ? "c" : "t");
 }
 

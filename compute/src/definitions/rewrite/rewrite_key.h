@@ -10,6 +10,9 @@
 
 #include "definitions/rewrite/rewrite_plan.h"
 
+/* The column of a copy with the position of the source of each row, if kluster_has_origins(). */
+#define KLUSTER_ORIGIN "kluster_former_0"
+
 /* Rows: those with one of the keys, or else those of a range. */
 typedef struct KlusterRows
 {

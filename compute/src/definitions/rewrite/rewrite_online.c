@@ -412,11 +412,10 @@ create_copies(const Online *online)
 	uint64 rows = 0;
 	ListCell *cell;
 
-	foreach(cell, online->rewrites)
-	{
+	foreach(cell, kluster_copies_of(online->rewrites))
 		kluster_create_copy(lfirst(cell));
+	foreach(cell, online->rewrites)
 		rows += kluster_estimated_rows(((const KlusterRewrite *) lfirst(cell))->before);
-	}
 	kluster_progress_report("copying rows", 0, rows);
 }
 
@@ -479,7 +478,7 @@ analyze_copies(void *argument)
 {
 	ListCell *cell;
 
-	foreach(cell, ((const Online *) argument)->rewrites)
+	foreach(cell, kluster_copies_of(((const Online *) argument)->rewrites))
 		kluster_analyze_copy(lfirst(cell));
 }
 

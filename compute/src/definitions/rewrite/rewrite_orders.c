@@ -260,43 +260,45 @@ acquit_changed(Part *part)
 		}
 }
 
-/* All rows are deleted first, because a unique value may have moved from one to another. */
 static void
-apply_to_part(Task *task)
+apply_to_part(Task *task, bool inserts)
 {
-	List *pieces = pieces_of(task->part->changed);
 	MemoryContext own =
 		AllocSetContextCreate(CurrentMemoryContext, "kluster changed rows", ALLOCSET_DEFAULT_SIZES);
-	MemoryContext caller = MemoryContextSwitchTo(own);
 	ListCell *cell;
 
-	for (int inserts = 0; inserts <= 1; inserts++)
-		foreach(cell, pieces)
-		{
-			KlusterRows rows = {.keys = lfirst(cell)};
+	foreach(cell, pieces_of(task->part->changed))
+	{
+		KlusterRows rows = {.keys = lfirst(cell)};
+		MemoryContext caller = MemoryContextSwitchTo(own);
 
-			if (inserts)
-				kluster_insert_into_copy(task->part->rewrite, &rows, &task->written);
-			else
-				kluster_delete_from_copy(task->part->rewrite, &rows);
-			kluster_progress_beat();
-			MemoryContextReset(own);
-		}
-	MemoryContextSwitchTo(caller);
+		if (inserts)
+			kluster_insert_into_copy(task->part->rewrite, &rows, &task->written);
+		else
+			kluster_delete_from_copy(task->part->rewrite, &rows);
+		kluster_progress_beat();
+		MemoryContextSwitchTo(caller);
+		MemoryContextReset(own);
+	}
 	MemoryContextDelete(own);
-	acquit_changed(task->part);
-	task->part->changed = NIL;
 }
 
+/* All rows are deleted first, because a unique value may have moved from one to another, also of another table of a spread. */
 static void
 apply_changed(Task *task)
 {
 	ListCell *cell;
 
+	for (int inserts = 0; inserts <= 1; inserts++)
+		foreach(cell, task->orders->parts)
+		{
+			task->part = lfirst(cell);
+			apply_to_part(task, inserts);
+		}
 	foreach(cell, task->orders->parts)
 	{
-		task->part = lfirst(cell);
-		apply_to_part(task);
+		acquit_changed(lfirst(cell));
+		((Part *) lfirst(cell))->changed = NIL;
 	}
 	MemoryContextReset(task->orders->changes);
 }
@@ -354,7 +356,7 @@ unmatched_keys(const KlusterRewrite *rewrite, const KlusterRows *rows)
 static List *
 differing_keys(const KlusterRewrite *rewrite, const KlusterRows *rows)
 {
-	return rewrite->copies != NIL ? kluster_compare_copies(rewrite, rows) : unmatched_keys(rewrite, rows);
+	return rewrite->spread != NULL ? kluster_compare_copies(rewrite, rows) : unmatched_keys(rewrite, rows);
 }
 
 static void
@@ -436,7 +438,7 @@ note_refusal(KlusterOrders *orders, const Task *task, const ErrorData *error)
 	orders->refusal = MemoryContextAllocZero(orders->context, sizeof(ErrorData));
 	orders->refusal->sqlerrcode = error->sqlerrcode;
 	orders->refusal->message = MemoryContextStrdup(orders->context, error->message);
-	orders->refused = task->part->rewrite->after->relid;
+	orders->refused = kluster_refusing_table(task->part->rewrite, error->message);
 }
 
 List *

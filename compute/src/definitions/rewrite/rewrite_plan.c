@@ -8,6 +8,7 @@
 #include "access/relation.h"
 #include "access/sysattr.h"
 #include "catalog/dependency.h"
+#include "catalog/partition.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_sequence.h"
@@ -33,6 +34,7 @@
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_value.h"
 #include "table/keys/key_lock.h"
+#include "table/part.h"
 #include "table/shape_change.h"
 #include "table/shape_text.h"
 #include "table/shape_type.h"
@@ -178,13 +180,20 @@ keeps_literals(const KlusterRewrite *rewrite, AttrNumber number)
 	return retyping == NULL || kluster_keeps_values(retyping);
 }
 
+bool
+kluster_has_origins(const KlusterRewrite *rewrite)
+{
+	return rewrite->spread != NULL && rewrite->spread->source_count > 1;
+}
+
 static void
 plan_key(KlusterRewrite *rewrite)
 {
 	const KlusterKeyShape *primary = kluster_shape_primary(rewrite->before);
 	const KlusterTableShape *after = rewrite->after;
 
-	rewrite->keeps_key = have_same_columns(primary, kluster_shape_primary(after));
+	rewrite->keeps_key =
+		!kluster_has_origins(rewrite) && have_same_columns(primary, kluster_shape_primary(after));
 	if (primary == NULL)
 		rewrite->key = list_make1(field_of(rewrite, 0, true));
 	for (int i = 0; primary != NULL && i < primary->column_count; i++)
@@ -193,7 +202,7 @@ plan_key(KlusterRewrite *rewrite)
 		rewrite->keeps_key = rewrite->keeps_key && keeps_literals(rewrite, primary->columns[i]);
 	}
 	/* Under a lock no comparison would notice that one row has replaced another. */
-	rewrite->keeps_unique = kluster_is_online();
+	rewrite->keeps_unique = kluster_is_online() && rewrite->spread == NULL;
 	for (int i = 0; i < after->key_count; i++)
 	{
 		/* An index with a converted column is created again, and so has another OID. */
@@ -203,6 +212,52 @@ plan_key(KlusterRewrite *rewrite)
 			is_kept = is_kept || rewrite->before->keys[k].index == after->keys[i].index;
 		rewrite->keeps_unique = rewrite->keeps_unique && (is_kept || !after->keys[i].unique);
 	}
+}
+
+/* Partitions can have their columns with other numbers, and in another order. */
+static AttrNumber
+number_of(const KlusterTableShape *shape, const char *name)
+{
+	for (int i = 0; i < shape->column_count; i++)
+		if (strcmp(shape->columns[i].name, name) == 0)
+			return shape->columns[i].number;
+	elog(ERROR, "table \"%s\" has no column \"%s\" on its shard", shape->label, name);
+}
+
+static bool
+have_same_fields(const KlusterRewrite *one, const KlusterRewrite *other)
+{
+	bool same = list_length(one->key) == list_length(other->key) &&
+				list_length(one->fields) == list_length(other->fields);
+
+	for (int i = 0; same && i < list_length(one->fields); i++)
+	{
+		const KlusterField *a = list_nth(one->fields, i);
+		const KlusterField *b = list_nth(other->fields, i);
+
+		same = strcmp(a->name, b->name) == 0 && (i >= list_length(one->key) || strcmp(a->type, b->type) == 0);
+	}
+	return same;
+}
+
+/* After its key, it reads all columns in the order of the first source. */
+static void
+join_spread(KlusterRewrite *source)
+{
+	KlusterSpread *spread = source->spread;
+	const KlusterRewrite *first;
+
+	source->origin = list_length(spread->sources);
+	spread->sources = lappend(spread->sources, source);
+	first = linitial(spread->sources);
+	for (int i = 0; i < first->before->column_count; i++)
+		(void) field_for(source, number_of(source->before, first->before->columns[i].name), false);
+	if (!have_same_fields(first, source))
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("cannot move the rows of table \"%s\" to other partitions", source->label),
+						errdetail("The shards store the primary keys of \"%s\" and \"%s\" in different ways.",
+								  first->before->label, source->before->label),
+						errhint("Drop a key that only one of them has, or run REINDEX TABLE first.")));
 }
 
 /* The sequence that was created with a new column; InvalidOid if the value is anything else. */
@@ -450,6 +505,11 @@ plan_rows(KlusterRewrite *rewrite, Relation relation, const KlusterKnown *known,
 	rewrite->new_row = CreateTupleDescCopy(RelationGetDescr(relation));
 	rewrite->old_row = rewrite->new_row;
 	plan_key(rewrite);
+	if (rewrite->spread != NULL)
+	{
+		join_spread(rewrite);
+		rewrite->spread->copies = lappend(rewrite->spread->copies, rewrite);
+	}
 	for (int i = 0; i < rewrite->after->column_count; i++)
 		rewrite->targets =
 			lappend(rewrite->targets, plan_target(rewrite, relation, &rewrite->after->columns[i], counters));
@@ -464,18 +524,31 @@ plan_rows(KlusterRewrite *rewrite, Relation relation, const KlusterKnown *known,
 			plan_check(rewrite, lfirst_oid(cell));
 }
 
-KlusterRewrite *
-kluster_plan_rewrite(KlusterTableShape *before, KlusterTableShape *after, const KlusterKnown *known,
-					 List **counters)
+static KlusterRewrite *
+make_rewrite(KlusterTableShape *before, KlusterTableShape *after, KlusterSpread *spread)
 {
-	Relation relation = relation_open(after->relid, NoLock);
 	KlusterRewrite *rewrite = palloc0(sizeof(KlusterRewrite));
+	Oid whole;
 
-	KLUSTER_ASSERT(before->relid == after->relid && known->relid == after->relid);
-	rewrite->need = need_of(relation, before, after);
+	rewrite->relid = spread != NULL ? spread->relid : before->relid;
+	whole = kluster_table_of_part(rewrite->relid);
+	rewrite->label = get_rel_name(OidIsValid(whole) ? whole : rewrite->relid);
 	rewrite->before = before;
 	rewrite->after = after;
 	rewrite->source = before->table;
+	rewrite->spread = spread;
+	return rewrite;
+}
+
+KlusterRewrite *
+kluster_plan_rewrite(KlusterTableShape *before, KlusterTableShape *after, const KlusterKnown *known,
+					 List **counters, KlusterSpread *spread)
+{
+	Relation relation = relation_open(after->relid, NoLock);
+	KlusterRewrite *rewrite = make_rewrite(before, after, spread);
+
+	KLUSTER_ASSERT(before->relid == after->relid && known->relid == after->relid);
+	rewrite->need = spread != NULL ? KLUSTER_ALWAYS : need_of(relation, before, after);
 	for (int i = 0; i < after->column_count; i++)
 		after->columns[i].has_layer = false;
 	if (rewrite->need != KLUSTER_NEVER)
@@ -488,10 +561,8 @@ KlusterRewrite *
 kluster_plan_reading(KlusterTableShape *shape, const Bitmapset *sources)
 {
 	Relation relation = relation_open(shape->relid, NoLock);
-	KlusterRewrite *rewrite = palloc0(sizeof(KlusterRewrite));
+	KlusterRewrite *rewrite = make_rewrite(shape, shape, NULL);
 
-	rewrite->before = rewrite->after = shape;
-	rewrite->source = shape->table;
 	rewrite->shards = kluster_shards_of(shape);
 	rewrite->old_row = CreateTupleDescCopy(RelationGetDescr(relation));
 	relation_close(relation, NoLock);
@@ -502,7 +573,6 @@ kluster_plan_reading(KlusterTableShape *shape, const Bitmapset *sources)
 	return rewrite;
 }
 
-/* A partition has the columns in the same order, but without the numbers of dropped ones. */
 static bool
 has_same_key(const KlusterTableShape *before, const KlusterTableShape *after)
 {
@@ -516,26 +586,25 @@ has_same_key(const KlusterTableShape *before, const KlusterTableShape *after)
 		const KlusterColumnShape *one = kluster_shape_column(before, from->columns[i]);
 		const KlusterColumnShape *other = kluster_shape_column(after, to->columns[i]);
 
-		if (one - before->columns != other - after->columns || strcmp(one->name, other->name) != 0 ||
-			one->longest != other->longest)
+		if (strcmp(one->name, other->name) != 0 || one->longest != other->longest)
 			return false;
 	}
 	return true;
 }
 
 static KlusterRewrite *
-plan_copy(KlusterRewrite *rewrite, KlusterTableShape *after)
+plan_copy(KlusterRewrite *first, KlusterTableShape *after)
 {
 	Relation relation = relation_open(after->relid, NoLock);
-	KlusterRewrite *copy = memcpy(palloc(sizeof(KlusterRewrite)), rewrite, sizeof(KlusterRewrite));
+	KlusterRewrite *copy = memcpy(palloc(sizeof(KlusterRewrite)), first, sizeof(KlusterRewrite));
 
-	KLUSTER_ASSERT(after->column_count == rewrite->before->column_count && after->foreign_key_count == 0);
+	KLUSTER_ASSERT(after->column_count == first->before->column_count && after->foreign_key_count == 0);
 	copy->after = after;
-	copy->copies = NIL;
-	copy->is_spread = true;
+	copy->is_new = true;
+	copy->schema = get_namespace_name(RelationGetNamespace(relation));
 	copy->shards = kluster_shards_of(after);
-	copy->new_row = CreateTupleDescCopy(RelationGetDescr(relation));
-	copy->keeps_key = has_same_key(rewrite->before, after);
+	copy->old_row = copy->new_row = CreateTupleDescCopy(RelationGetDescr(relation));
+	copy->keeps_key = !kluster_has_origins(first) && has_same_key(first->before, after);
 	/* Under a lock all rows are of one moment, and no comparison would notice that one has replaced another. */
 	copy->keeps_unique = kluster_is_online();
 	for (int i = 0; i < after->column_count; i++)
@@ -543,7 +612,7 @@ plan_copy(KlusterRewrite *rewrite, KlusterTableShape *after)
 		KlusterTarget *target = make_target(after->relid, &after->columns[i]);
 
 		after->columns[i].has_layer = false;
-		target->field = field_for(rewrite, rewrite->before->columns[i].number, false);
+		target->field = field_for(first, number_of(first->before, after->columns[i].name), false);
 		copy->targets = lappend(copy->targets, target);
 	}
 	note_index_sources(copy);
@@ -551,40 +620,104 @@ plan_copy(KlusterRewrite *rewrite, KlusterTableShape *after)
 	return copy;
 }
 
-static KlusterRouting *
-plan_routing(KlusterRewrite *rewrite, PartitionKey key)
+KlusterSpread *
+kluster_begin_spread(Oid relid, int source_count)
 {
-	KlusterRouting *routing = palloc0(sizeof(KlusterRouting));
+	KlusterSpread *spread = palloc0(sizeof(KlusterSpread));
 
-	routing->count = key->partnatts;
-	for (int i = 0; i < key->partnatts; i++)
-	{
-		routing->fields[i] = field_for(rewrite, key->partattrs[i], false);
-		routing->collations[i] = key->partcollation[i];
-		fmgr_info(key->partsupfunc[i].fn_oid, &routing->hashes[i]);
-	}
-	return routing;
+	spread->relid = relid;
+	spread->source_count = source_count;
+	return spread;
 }
 
-KlusterRewrite *
-kluster_plan_spreading(KlusterTableShape *before, const List *shapes)
+static void
+plan_routing(KlusterSpread *spread, Relation table)
 {
-	Relation relation = relation_open(before->relid, NoLock);
-	KlusterRewrite *rewrite = kluster_plan_reading(before, NULL);
+	KlusterRewrite *first = linitial(spread->copies);
+	Relation part = relation_open(first->after->relid, NoLock);
+	PartitionKey key = RelationGetPartitionKey(table);
+	int expressions = 0;
+
+	for (int i = 0; i < key->partnatts; i++)
+	{
+		spread->key = lappend(spread->key, key->partattrs[i] == 0
+											   ? list_nth(key->partexprs, expressions++)
+											   : makeVar(1, key->partattrs[i], key->parttypid[i],
+														 key->parttypmod[i], key->parttypcoll[i], 0));
+		spread->collations[i] = key->partcollation[i];
+		fmgr_info(key->partsupfunc[i].fn_oid, &spread->hashes[i]);
+	}
+	spread->key = map_partition_varattnos(copyObject(spread->key), 1, part, table);
+	if (!note_sources(first, (Expr *) spread->key))
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot move the rows of table \"%s\" to other partitions", first->label),
+				 errdetail("Its key contains the whole row."), errhint("Distribute it by columns first.")));
+	relation_close(part, NoLock);
+}
+
+void
+kluster_complete_spread(KlusterSpread *spread)
+{
+	Relation table = relation_open(spread->relid, NoLock);
+	const KlusterRewrite *first = linitial(spread->copies);
+	ListCell *copy;
+	ListCell *cell;
+
+	KLUSTER_ASSERT(list_length(spread->sources) == spread->source_count);
+	if (list_length(spread->copies) > 1)
+		plan_routing(spread, table);
+	relation_close(table, NoLock);
+	foreach(copy, spread->copies)
+		foreach(cell, ((const KlusterRewrite *) lfirst(copy))->targets)
+		{
+			KlusterTarget *target = lfirst(cell);
+
+			if (target->field < 0)
+				target->computed = number_of(first->after, target->column->name);
+		}
+}
+
+List *
+kluster_plan_spreading(Oid relid, const List *former, const List *shapes)
+{
+	KlusterSpread *spread = kluster_begin_spread(relid, list_length(former));
 	const ListCell *cell;
 
-	rewrite->need = KLUSTER_ALWAYS;
-	rewrite->schema = get_namespace_name(RelationGetNamespace(relation));
-	rewrite->after = memcpy(palloc(sizeof(KlusterTableShape)), before, sizeof(KlusterTableShape));
-	rewrite->after->foreign_key_count = 0;
-	for (int i = 0; i < before->column_count; i++)
-		(void) field_for(rewrite, before->columns[i].number, false);
-	if (relation->rd_rel->relkind == RELKIND_PARTITIONED_TABLE)
-		rewrite->routing = plan_routing(rewrite, RelationGetPartitionKey(relation));
+	/* The catalogs do not have former partitions any more. */
+	foreach(cell, former)
+	{
+		KlusterTableShape *unlinked =
+			memcpy(palloc(sizeof(KlusterTableShape)), lfirst(cell), sizeof(KlusterTableShape));
+		KlusterRewrite *source = make_rewrite(lfirst(cell), unlinked, spread);
+
+		unlinked->foreign_key_count = 0;
+		source->need = KLUSTER_ALWAYS;
+		plan_key(source);
+		join_spread(source);
+	}
 	foreach(cell, shapes)
-		rewrite->copies = lappend(rewrite->copies, plan_copy(rewrite, lfirst(cell)));
-	relation_close(relation, NoLock);
-	return rewrite;
+		spread->copies = lappend(spread->copies, plan_copy(linitial(spread->sources), lfirst(cell)));
+	kluster_complete_spread(spread);
+	return list_copy(spread->sources);
+}
+
+List *
+kluster_copies_of(const List *rewrites)
+{
+	List *copies = NIL;
+	const ListCell *cell;
+
+	foreach(cell, rewrites)
+	{
+		KlusterRewrite *rewrite = lfirst(cell);
+
+		if (rewrite->spread == NULL)
+			copies = lappend(copies, rewrite);
+		else if (rewrite->origin == 0)
+			copies = list_concat(copies, rewrite->spread->copies);
+	}
+	return copies;
 }
 
 /* The lock of the table does not keep others from adding a constraint to a domain that it does not have yet. */
@@ -626,8 +759,10 @@ kluster_plan_text(const KlusterRewrite *rewrite)
 	}
 	foreach(cell, rewrite->checks)
 		appendStringInfo(&text, " %s", ((const KlusterCheck *) lfirst(cell))->name);
-	foreach(cell, rewrite->copies)
-		appendStringInfo(&text, " %s", kluster_plan_text(lfirst(cell)));
+	foreach(cell,
+			rewrite->is_new ? NIL : kluster_copies_of(list_make1(unconstify(KlusterRewrite *, rewrite))))
+		if (((const KlusterRewrite *) lfirst(cell))->is_new)
+			appendStringInfo(&text, " %s", kluster_plan_text(lfirst(cell)));
 	return text.data;
 }
 

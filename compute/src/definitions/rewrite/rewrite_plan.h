@@ -60,7 +60,8 @@ typedef struct KlusterTarget
 	Expr *value;
 	bool is_generated; /* so `value` reads the new row */
 	KlusterCounter *counter;
-	bool is_source; /* of a generated column, a check or an index column */
+	bool is_source;		 /* of a generated column, a check, an index column or the key of a spread */
+	AttrNumber computed; /* in a spread: the column of the first copy, which computes the value for all */
 } KlusterTarget;
 
 /* A CHECK constraint that is new, or has a converted column. */
@@ -71,18 +72,25 @@ typedef struct KlusterCheck
 	Expr *condition;
 } KlusterCheck;
 
-/* How a row finds its hash partition. */
-typedef struct KlusterRouting
+/* Rewrites whose rows go to other tables than their own (rewrite_spread.h). All of them have their fields at the same positions. */
+typedef struct KlusterSpread
 {
-	int count;
-	int fields[PARTITION_MAX_KEYS]; /* positions */
+	Oid relid;
+	int source_count;
+	List *sources; /* of KlusterRewrite */
+	List *copies;  /* of KlusterRewrite, by remainder; the sources themselves if a new type moves the rows */
+
+	/* How a row finds its hash partition. */
+	List *key; /* expressions of the row of the first copy; NIL: there is no other copy */
 	FmgrInfo hashes[PARTITION_MAX_KEYS];
 	Oid collations[PARTITION_MAX_KEYS];
-} KlusterRouting;
+} KlusterSpread;
 
 typedef struct KlusterRewrite
 {
 	KlusterNeed need;
+	Oid relid;	 /* the table; that of the spread if there is one, because its parts come and go */
+	char *label; /* for errors */
 	KlusterTableShape *before;
 	KlusterTableShape *after;
 	char *schema;
@@ -95,10 +103,9 @@ typedef struct KlusterRewrite
 	List *targets;
 	List *checks;
 
-	/* See rewrite_spread.h. */
-	List *copies; /* of KlusterRewrite, by remainder; NIL: it has one copy on the shards of the table */
-	KlusterRouting *routing; /* NULL: the table is mirrored */
-	bool is_spread;			 /* it is one of the `copies` */
+	KlusterSpread *spread; /* NULL: it has one copy on the shards of the table */
+	int origin;			   /* its position among the sources */
+	bool is_new;		   /* a copy that takes the rows as they are, and replaces no table */
 
 	/* Set while the table is copied. */
 	List *shards; /* rows are read from the first */
@@ -107,15 +114,33 @@ typedef struct KlusterRewrite
 	KlusterMarked aside;
 } KlusterRewrite;
 
-/* NULL if the change never needs a copy. `counters`: shared by the tables of the statement. */
-extern KlusterRewrite *kluster_plan_rewrite(KlusterTableShape *before, KlusterTableShape *after,
-											const KlusterKnown *known, List **counters);
+/*
+ * NULL if the change never needs a copy. `counters`: shared by the tables of the statement. `spread`: NULL, or the one of which the
+ * table becomes the next source and copy.
+ */
+extern KlusterRewrite *
+kluster_plan_rewrite(KlusterTableShape *before, KlusterTableShape *after, const KlusterKnown *known,
+					 List **counters, KlusterSpread *spread);
 
 /* A plan without a copy, which only reads the key and these columns. */
 extern KlusterRewrite *kluster_plan_reading(KlusterTableShape *shape, const Bitmapset *sources);
 
-/* A plan that takes the rows as they are into the tables with these shapes: its hash partitions by remainder, or itself. */
-extern KlusterRewrite *kluster_plan_spreading(KlusterTableShape *before, const List *shapes);
+extern KlusterSpread *kluster_begin_spread(Oid relid, int source_count);
+
+/* Call it when the spread has all its sources and copies. */
+extern void kluster_complete_spread(KlusterSpread *spread);
+
+/*
+ * The plans that take the rows of a table as they are from the former shapes into the new ones. Each list has hash partitions, the
+ * new ones by remainder, or the table itself.
+ */
+extern List *kluster_plan_spreading(Oid relid, const List *former, const List *shapes);
+
+/* Must each row of a copy say from which source it has come? */
+extern bool kluster_has_origins(const KlusterRewrite *rewrite);
+
+/* The rewrites with the copies for these. */
+extern List *kluster_copies_of(const List *rewrites);
 
 /* A text that is equal for plans that give the same copy. */
 extern char *kluster_plan_text(const KlusterRewrite *rewrite);

@@ -7,6 +7,7 @@
 #include "common/int.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
+#include "partitioning/partbounds.h"
 
 #include "base/quote.h"
 #include "definitions/rewrite/rewrite_row.h"
@@ -22,18 +23,22 @@ struct KlusterComputation
 	List *values; /* an ExprState for each target; NULL if it has no expression */
 	List *checks;
 	List *writers; /* of the index columns */
+	List *key;	   /* an ExprState for each part of the key of a spread */
 };
 
 /* Like all checks of existing rows, they and the expressions of indexes run as the owner of the table. Planning calls functions too. */
 static void
 prepare_checks(KlusterComputation *computation)
 {
+	const KlusterSpread *spread = computation->rewrite->spread;
 	ListCell *cell;
 	Oid user;
 	int context;
 
 	GetUserIdAndSecContext(&user, &context);
-	kluster_become_owner(computation->rewrite->before->relid);
+	kluster_become_owner(computation->rewrite->relid);
+	if (spread != NULL && linitial(spread->copies) == computation->rewrite)
+		computation->key = ExecPrepareExprList(spread->key, computation->estate);
 	foreach(cell, computation->rewrite->checks)
 		computation->checks =
 			lappend(computation->checks,
@@ -79,7 +84,8 @@ kluster_has_former_key(const KlusterRewrite *rewrite)
 bool
 kluster_copies_stamps(const KlusterRewrite *rewrite)
 {
-	return rewrite->before->stamps != KLUSTER_NO_STAMPS && rewrite->after->stamps != KLUSTER_NO_STAMPS;
+	return (rewrite->before->stamps != KLUSTER_NO_STAMPS || rewrite->spread != NULL) &&
+		   rewrite->after->stamps != KLUSTER_NO_STAMPS;
 }
 
 static int64
@@ -154,7 +160,6 @@ read_row(const KlusterComputation *computation, char **values, unsigned long *le
 {
 	ListCell *cell;
 
-	kluster_read_old_row(computation->rewrite, computation->old_row, values, lengths);
 	clear_row(computation->new_row, computation->rewrite->before->relid);
 	foreach(cell, computation->rewrite->targets)
 	{
@@ -195,7 +200,7 @@ static int
 blame(const KlusterRewrite *rewrite, int field, const char *name)
 {
 	err_generic_string(PG_DIAG_SCHEMA_NAME, rewrite->schema);
-	err_generic_string(PG_DIAG_TABLE_NAME, rewrite->after->label);
+	err_generic_string(PG_DIAG_TABLE_NAME, rewrite->label);
 	return err_generic_string(field, name);
 }
 
@@ -209,7 +214,7 @@ check_row(const KlusterComputation *computation)
 	int context;
 
 	GetUserIdAndSecContext(&user, &context);
-	kluster_become_owner(rewrite->before->relid);
+	kluster_become_owner(rewrite->relid);
 	forboth(cell, rewrite->checks, state, computation->checks)
 	{
 		const KlusterCheck *check = lfirst(cell);
@@ -219,7 +224,7 @@ check_row(const KlusterComputation *computation)
 		if (!is_null && !DatumGetBool(holds))
 			ereport(ERROR, (errcode(ERRCODE_CHECK_VIOLATION),
 							errmsg("check constraint \"%s\" of relation \"%s\" is violated by some row",
-								   check->name, rewrite->after->label),
+								   check->name, rewrite->label),
 							blame(rewrite, PG_DIAG_CONSTRAINT_NAME, check->name)));
 	}
 	SetUserIdAndSecContext(user, context);
@@ -257,7 +262,7 @@ append_target(StringInfo out, const KlusterComputation *computation, const Klust
 	if (is_null && target->column->not_null)
 		ereport(ERROR, (errcode(ERRCODE_NOT_NULL_VIOLATION),
 						errmsg("column \"%s\" of relation \"%s\" contains null values", target->label,
-							   computation->rewrite->after->label),
+							   computation->rewrite->label),
 						blame(computation->rewrite, PG_DIAG_COLUMN_NAME, target->label)));
 	if (is_null)
 		appendStringInfoString(out, target->column->longest > 0 ? "NULL,NULL" : "NULL");
@@ -280,7 +285,7 @@ append_index_entries(StringInfo out, const KlusterComputation *computation)
 	int context;
 
 	GetUserIdAndSecContext(&user, &context);
-	kluster_become_owner(computation->rewrite->before->relid);
+	kluster_become_owner(computation->rewrite->relid);
 	foreach(cell, computation->writers)
 	{
 		appendStringInfoChar(out, ',');
@@ -290,16 +295,82 @@ append_index_entries(StringInfo out, const KlusterComputation *computation)
 }
 
 void
-kluster_append_new_row(StringInfo out, KlusterComputation *computation, char **values, unsigned long *lengths)
+kluster_compute_row(KlusterComputation *computation, char **values, unsigned long *lengths)
+{
+	MemoryContext caller;
+
+	ResetPerTupleExprContext(computation->estate);
+	caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(computation->estate));
+	kluster_read_old_row(computation->rewrite, computation->old_row, values, lengths);
+	read_row(computation, values, lengths);
+	compute_values(computation, false);
+	compute_values(computation, true);
+	MemoryContextSwitchTo(caller);
+}
+
+/* As PostgreSQL routes it, because all partitions have the same modulus. */
+int
+kluster_copy_for_row(KlusterComputation *computation)
+{
+	KlusterSpread *spread = computation->rewrite->spread;
+	ExprContext *row = GetPerTupleExprContext(computation->estate);
+	MemoryContext caller = MemoryContextSwitchTo(row->ecxt_per_tuple_memory);
+	Datum key[PARTITION_MAX_KEYS] = {0};
+	bool is_null[PARTITION_MAX_KEYS] = {false};
+	uint64 hash;
+	Oid user;
+	int context;
+
+	GetUserIdAndSecContext(&user, &context);
+	kluster_become_owner(spread->relid);
+	row->ecxt_scantuple = computation->new_row;
+	for (int i = 0; i < list_length(computation->key); i++)
+		key[i] = ExecEvalExpr(list_nth(computation->key, i), row, &is_null[i]);
+	hash = compute_partition_hash_value(list_length(computation->key), spread->hashes, spread->collations,
+										key, is_null);
+	SetUserIdAndSecContext(user, context);
+	MemoryContextSwitchTo(caller);
+	return (int) (hash % list_length(spread->copies));
+}
+
+/* They are not computed again, because a volatile function would give other values than those that have chosen the copy. */
+static void
+take_values(const KlusterComputation *computation, const TupleTableSlot *computed)
+{
+	TupleTableSlot *row = computation->new_row;
+	ListCell *cell;
+
+	foreach(cell, computation->rewrite->targets)
+	{
+		const KlusterTarget *target = lfirst(cell);
+
+		if (target->field >= 0)
+			continue;
+		row->tts_values[target->column->number - 1] = computed->tts_values[target->computed - 1];
+		row->tts_isnull[target->column->number - 1] = computed->tts_isnull[target->computed - 1];
+	}
+	GetPerTupleExprContext(computation->estate)->ecxt_scantuple = row;
+}
+
+void
+kluster_append_new_row(StringInfo out, KlusterComputation *computation, const KlusterComputation *computed,
+					   int origin, char **values, unsigned long *lengths)
 {
 	const KlusterRewrite *rewrite = computation->rewrite;
 	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(computation->estate));
 	char separator = '(';
 	ListCell *cell;
 
-	read_row(computation, values, lengths);
-	compute_values(computation, false);
-	compute_values(computation, true);
+	if (computed != computation)
+	{
+		read_row(computation, values, lengths);
+		take_values(computation, computed->new_row);
+	}
+	if (kluster_has_origins(rewrite))
+	{
+		appendStringInfo(out, "(%d", origin);
+		separator = ',';
+	}
 	/* The key comes first among the fields. */
 	for (int i = 0; kluster_has_former_key(rewrite) && i < list_length(rewrite->key); i++)
 	{

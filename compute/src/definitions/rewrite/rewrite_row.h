@@ -14,12 +14,19 @@ typedef struct KlusterComputation KlusterComputation;
 
 extern KlusterComputation *kluster_begin_computation(const KlusterRewrite *rewrite);
 
+/* Computes a row of the copy. `values`: those of the fields. */
+extern void kluster_compute_row(KlusterComputation *computation, char **values, unsigned long *lengths);
+
+/* For the first copy of a spread: the position of the copy to which this row belongs. */
+extern int kluster_copy_for_row(KlusterComputation *computation);
+
 /*
- * Appends the literals for a row in brackets: the former key unless a column of the table has it, then the targets and the index columns. `values`: those
- * of the fields.
+ * Checks the row that `computed` has, and appends its literals in brackets: the origin and the former key unless a column of the
+ * table has it, then the targets and the index columns. `computed`: the computation itself, or that of the first copy of its spread.
  */
-extern void kluster_append_new_row(StringInfo out, KlusterComputation *computation, char **values,
-								   unsigned long *lengths);
+extern void
+kluster_append_new_row(StringInfo out, KlusterComputation *computation, const KlusterComputation *computed,
+					   int origin, char **values, unsigned long *lengths);
 
 extern void kluster_end_computation(KlusterComputation *computation);
 

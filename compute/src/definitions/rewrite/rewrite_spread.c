@@ -1,10 +1,9 @@
 /*
- * rewrite_spread.c: a rewrite whose rows go to other shards (see rewrite_spread.h).
+ * rewrite_spread.c: rewrites whose rows go to other tables (see rewrite_spread.h).
  */
 #include "postgres.h"
 
 #include "miscadmin.h"
-#include "partitioning/partbounds.h"
 #include "utils/memutils.h"
 
 #include "base/quote.h"
@@ -15,8 +14,8 @@
 #include "remote/connection.h"
 #include "remote/connections/state.h"
 #include "remote/statements/metadata.h"
-#include "remote/statements/progress.h"
 #include "remote/statements/result.h"
+#include "remote/transactions/commit_wait.h"
 #include "table/shape_text.h"
 
 /* The statements for all copies are sent when they have this size together. */
@@ -26,6 +25,7 @@
 typedef struct Batch
 {
 	const KlusterRewrite *rewrite;
+	const List *copies;
 	KlusterComputation **computations; /* NULL: the copy has had no row yet */
 	StringInfo *statements;			   /* NULL: it has none in this batch */
 	MemoryContext context;			   /* of the statements */
@@ -46,9 +46,28 @@ kluster_written_shards(const KlusterRewrite *rewrite)
 	List *shards = NIL;
 	const ListCell *cell;
 
-	foreach(cell, rewrite->copies)
+	if (rewrite->spread == NULL)
+		return rewrite->shards;
+	foreach(cell, rewrite->spread->copies)
 		shards = list_concat_unique_int(shards, ((const KlusterRewrite *) lfirst(cell))->shards);
-	return rewrite->copies == NIL ? rewrite->shards : shards;
+	return shards;
+}
+
+static bool
+has_name_of_source(const KlusterRewrite *copy, uint32 shard)
+{
+	const ListCell *cell;
+
+	foreach(cell, copy->spread->sources)
+	{
+		const KlusterRewrite *source = lfirst(cell);
+
+		if (strcmp(source->before->table, copy->after->table) == 0 &&
+			strcmp(source->before->database, copy->after->database) == 0 &&
+			list_member_int(source->shards, (int) shard))
+			return true;
+	}
+	return false;
 }
 
 /* The switch would find this out too, but after all rows are copied. */
@@ -57,38 +76,43 @@ require_free_name(const KlusterRewrite *copy, uint32 shard)
 {
 	const KlusterTableShape *after = copy->after;
 
-	if ((after->relid == copy->before->relid && shard == copy->before->shard) ||
-		kluster_work_drops(shard, after->database, after->table))
+	if (has_name_of_source(copy, shard) || kluster_work_drops(shard, after->database, after->table))
 		return;
 	if (kluster_has_row(
 			kluster_ddl_connection(shard),
 			psprintf("SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s",
 					 kluster_literal(after->database), kluster_literal(after->table))))
 		ereport(ERROR, (errcode(ERRCODE_DUPLICATE_TABLE),
-						errmsg("cannot distribute table \"%s\": shard %u has a table %s already",
-							   copy->before->label, shard, kluster_table_text(after->database, after->table)),
+						errmsg("cannot distribute table \"%s\": shard %u has a table %s already", copy->label,
+							   shard, kluster_table_text(after->database, after->table)),
 						errdetail("Another transaction is creating it, or it was created in MySQL."),
 						errhint("Try again later, or rename that table.")));
 }
 
 void
-kluster_create_copies(const KlusterRewrite *rewrite)
+kluster_make_room_for_copy(const KlusterRewrite *copy)
 {
-	const ListCell *cell;
 	const ListCell *shard;
 
-	foreach(cell, rewrite->copies)
+	foreach(shard, copy->shards)
 	{
-		KlusterRewrite *copy = lfirst(cell);
-
-		foreach(shard, copy->shards)
-		{
-			require_free_name(copy, (uint32) lfirst_int(shard));
-			kluster_free_for_ddl((uint32) lfirst_int(shard), NULL, copy->after);
-		}
-		kluster_create_copy(copy);
-		kluster_progress_beat();
+		require_free_name(copy, (uint32) lfirst_int(shard));
+		kluster_free_for_ddl((uint32) lfirst_int(shard), NULL, copy->after);
 	}
+}
+
+/* The condition for those rows of a copy that have come from this source. */
+static char *
+condition_in_copy(const KlusterRewrite *source, const KlusterRewrite *copy, const KlusterRows *rows)
+{
+	char *keys = kluster_rows_condition(copy, rows, true);
+	char *condition;
+
+	if (!kluster_has_origins(source))
+		return keys;
+	condition = psprintf("c." KLUSTER_ORIGIN " = %d AND %s", source->origin, keys);
+	pfree(keys);
+	return condition;
 }
 
 /*
@@ -128,7 +152,7 @@ execute_for_copies(const KlusterRewrite *rewrite, StringInfo *statements)
 
 		initStringInfo(&sql);
 		appendStringInfoString(&sql, "START TRANSACTION");
-		foreach(cell, rewrite->copies)
+		foreach(cell, rewrite->spread->copies)
 		{
 			StringInfo statement = statements[foreach_current_index(cell)];
 
@@ -148,14 +172,14 @@ execute_for_copies(const KlusterRewrite *rewrite, StringInfo *statements)
 void
 kluster_delete_from_copies(const KlusterRewrite *rewrite, const KlusterRows *rows)
 {
-	StringInfo *statements = palloc0(sizeof(StringInfo) * list_length(rewrite->copies));
+	StringInfo *statements = palloc0(sizeof(StringInfo) * list_length(rewrite->spread->copies));
 	uint64 bytes = 0;
 	const ListCell *cell;
 
-	foreach(cell, rewrite->copies)
+	foreach(cell, rewrite->spread->copies)
 	{
 		int at = foreach_current_index(cell);
-		char *condition = kluster_rows_condition(lfirst(cell), rows, true);
+		char *condition = condition_in_copy(rewrite, lfirst(cell), rows);
 
 		statements[at] = makeStringInfo();
 		appendStringInfo(statements[at], "DELETE FROM %s WHERE %s", kluster_aliased(lfirst(cell), true),
@@ -163,7 +187,7 @@ kluster_delete_from_copies(const KlusterRewrite *rewrite, const KlusterRows *row
 		pfree(condition);
 		bytes += statements[at]->len;
 		/* Each of them repeats the list of keys, which can be long. */
-		if (bytes < BATCH_BYTES && cell != list_last_cell(rewrite->copies))
+		if (bytes < BATCH_BYTES && cell != list_last_cell(rewrite->spread->copies))
 			continue;
 		execute_for_copies(rewrite, statements);
 		for (; at >= 0 && statements[at] != NULL; at--)
@@ -175,38 +199,18 @@ kluster_delete_from_copies(const KlusterRewrite *rewrite, const KlusterRows *row
 	}
 }
 
-/* The position of the copy for a row. As PostgreSQL routes it, because all partitions have the same modulus. */
-static int
-route(const KlusterRewrite *rewrite, char **values, unsigned long *lengths)
-{
-	KlusterRouting *routing = rewrite->routing;
-	Datum key[PARTITION_MAX_KEYS] = {0};
-	bool is_null[PARTITION_MAX_KEYS] = {false};
-
-	if (routing == NULL)
-		return 0;
-	for (int i = 0; i < routing->count; i++)
-	{
-		int at = routing->fields[i];
-
-		is_null[i] = values[at] == NULL;
-		if (!is_null[i])
-			key[i] = kluster_read_value(((const KlusterField *) list_nth(rewrite->fields, at))->codec,
-										values[at], lengths[at]);
-	}
-	return (int) (compute_partition_hash_value(routing->count, routing->hashes, routing->collations, key,
-											   is_null) %
-				  list_length(rewrite->copies));
-}
-
 static void
 add_row(Batch *batch, char **values, unsigned long *lengths)
 {
-	MemoryContext caller = MemoryContextSwitchTo(batch->context);
-	int at = route(batch->rewrite, values, lengths);
-	const KlusterRewrite *copy = list_nth(batch->rewrite->copies, at);
+	const KlusterRewrite *copy;
+	MemoryContext caller;
+	int at;
 	int start;
 
+	kluster_compute_row(batch->computations[0], values, lengths);
+	at = kluster_copy_for_row(batch->computations[0]);
+	copy = list_nth(batch->copies, at);
+	caller = MemoryContextSwitchTo(batch->context);
 	if (batch->statements[at] == NULL)
 		kluster_begin_copy_insert(batch->statements[at] = palloc(sizeof(StringInfoData)), copy);
 	else
@@ -215,26 +219,44 @@ add_row(Batch *batch, char **values, unsigned long *lengths)
 	if (batch->computations[at] == NULL)
 		batch->computations[at] = kluster_begin_computation(copy);
 	start = batch->statements[at]->len;
-	kluster_append_new_row(batch->statements[at], batch->computations[at], values, lengths);
+	kluster_append_new_row(batch->statements[at], batch->computations[at], batch->computations[0],
+						   batch->rewrite->origin, values, lengths);
 	batch->bytes += batch->statements[at]->len - start;
 }
 
 static void
 send_batch(Batch *batch, KlusterWritten *written)
 {
+	/* Rows that stay as they are fit their copies. */
+	written->is_writing = !((const KlusterRewrite *) linitial(batch->copies))->is_new;
 	execute_for_copies(batch->rewrite, batch->statements);
+	written->is_writing = false;
 	written->bytes += batch->bytes;
 	batch->bytes = 0;
-	memset(batch->statements, 0, sizeof(StringInfo) * list_length(batch->rewrite->copies));
+	memset(batch->statements, 0, sizeof(StringInfo) * list_length(batch->copies));
 	MemoryContextReset(batch->context);
+}
+
+/*
+ * A row may replace one of another source only if it is the newer one. But a transaction that has moved a unique value can be
+ * committed on one shard, and still be prepared on the other.
+ */
+static KlusterResult *
+read_newer_rows(const KlusterRewrite *source, const KlusterRows *rows)
+{
+	if (kluster_has_origins(source) &&
+		((const KlusterRewrite *) linitial(source->spread->copies))->keeps_unique)
+		kluster_await_prepared_for_ddl((uint32) linitial_int(source->shards));
+	return kluster_read_rows(source, rows);
 }
 
 void
 kluster_insert_into_copies(const KlusterRewrite *rewrite, const KlusterRows *rows, KlusterWritten *written)
 {
-	int count = list_length(rewrite->copies);
-	KlusterResult *result = kluster_read_rows(rewrite, rows);
+	int count = list_length(rewrite->spread->copies);
+	KlusterResult *result = read_newer_rows(rewrite, rows);
 	Batch batch = {.rewrite = rewrite,
+				   .copies = rewrite->spread->copies,
 				   .computations = palloc0(sizeof(KlusterComputation *) * count),
 				   .statements = palloc0(sizeof(StringInfo) * count),
 				   .context = AllocSetContextCreate(CurrentMemoryContext, "kluster spread rows",
@@ -242,6 +264,7 @@ kluster_insert_into_copies(const KlusterRewrite *rewrite, const KlusterRows *row
 	char **values;
 	unsigned long *lengths;
 
+	batch.computations[0] = kluster_begin_computation(linitial(batch.copies));
 	while (kluster_fetch(result, &values, &lengths))
 	{
 		CHECK_FOR_INTERRUPTS();
@@ -258,22 +281,41 @@ kluster_insert_into_copies(const KlusterRewrite *rewrite, const KlusterRows *row
 			kluster_end_computation(batch.computations[i]);
 }
 
-/* The key of each row, and a checksum for each of its columns. They are in the same order in the table and in its copies. */
+/*
+ * The key of each row, and a checksum for each column that is not computed, in the order of the fields. `copy`: NULL for the rows
+ * of the source itself.
+ */
 static void
-append_sums(StringInfo sql, const KlusterRewrite *rewrite, const KlusterRows *rows, bool in_copy)
+append_sums(StringInfo sql, const KlusterRewrite *source, const KlusterRewrite *copy, const KlusterRows *rows)
 {
-	const KlusterTableShape *shape = in_copy ? rewrite->after : rewrite->before;
+	bool in_copy = copy != NULL;
+	const KlusterRewrite *table = in_copy ? copy : source;
+	const KlusterRewrite *filled = in_copy ? copy : linitial(source->spread->copies);
+	AttrNumber *numbers = palloc0(sizeof(AttrNumber) * list_length(source->fields));
+	const ListCell *cell;
 
-	appendStringInfo(sql, "%sSELECT %s, CONCAT_WS(',', ''", sql->len == 0 ? "" : " UNION ALL ",
-					 kluster_key_list(rewrite, in_copy));
-	for (int i = 0; i < shape->column_count; i++)
+	foreach(cell, filled->targets)
 	{
+		const KlusterTarget *target = lfirst(cell);
+
+		if (target->field >= 0)
+			numbers[target->field] =
+				in_copy ? target->column->number
+						: ((const KlusterField *) list_nth(source->fields, target->field))->number;
+	}
+	appendStringInfo(sql, "%sSELECT %s, CONCAT_WS(',', ''", sql->len == 0 ? "" : " UNION ALL ",
+					 kluster_key_list(table, in_copy));
+	for (int i = 0; i < list_length(source->fields); i++)
+	{
+		if (numbers[i] == 0)
+			continue;
 		appendStringInfoString(sql, ", IFNULL(CRC32(");
-		kluster_append_whole(sql, rewrite, shape->columns[i].number, in_copy);
+		kluster_append_whole(sql, table, numbers[i], in_copy);
 		appendStringInfoString(sql, "), '')");
 	}
-	appendStringInfo(sql, ") FROM %s WHERE %s", kluster_aliased(rewrite, in_copy),
-					 kluster_rows_condition(rewrite, rows, in_copy));
+	appendStringInfo(sql, ") FROM %s WHERE %s", kluster_aliased(table, in_copy),
+					 in_copy ? condition_in_copy(source, copy, rows)
+							 : kluster_rows_condition(source, rows, false));
 }
 
 static List *
@@ -309,23 +351,23 @@ compare_samples(const ListCell *one, const ListCell *other)
 static List *
 samples_of(const KlusterRewrite *rewrite, const KlusterRows *rows)
 {
-	int mirrors = list_length(((const KlusterRewrite *) linitial(rewrite->copies))->shards);
+	int mirrors = list_length(((const KlusterRewrite *) linitial(rewrite->spread->copies))->shards);
 	StringInfoData sql;
 	List *samples;
 	const ListCell *shard;
 	const ListCell *cell;
 
 	initStringInfo(&sql);
-	append_sums(&sql, rewrite, rows, false);
+	append_sums(&sql, rewrite, NULL, rows);
 	samples = add_samples(NIL, rewrite, (uint32) linitial_int(rewrite->shards), sql.data, mirrors);
 	foreach(shard, kluster_written_shards(rewrite))
 	{
 		resetStringInfo(&sql);
-		foreach(cell, rewrite->copies)
+		foreach(cell, rewrite->spread->copies)
 		{
 			if (list_member_int(((const KlusterRewrite *) lfirst(cell))->shards, lfirst_int(shard)))
-				append_sums(&sql, lfirst(cell), rows, true);
-			if (sql.len == 0 || (sql.len < BATCH_BYTES && cell != list_last_cell(rewrite->copies)))
+				append_sums(&sql, rewrite, lfirst(cell), rows);
+			if (sql.len == 0 || (sql.len < BATCH_BYTES && cell != list_last_cell(rewrite->spread->copies)))
 				continue;
 			samples = add_samples(samples, rewrite, (uint32) lfirst_int(shard), sql.data, -1);
 			resetStringInfo(&sql);
@@ -355,26 +397,4 @@ kluster_compare_copies(const KlusterRewrite *rewrite, const KlusterRows *rows)
 		balance = 0;
 	}
 	return keys;
-}
-
-void
-kluster_put_copies_in_place(const KlusterRewrite *rewrite)
-{
-	const ListCell *cell;
-	const ListCell *id;
-
-	foreach(cell, rewrite->copies)
-	{
-		const KlusterRewrite *copy = lfirst(cell);
-
-		foreach(id, copy->shards)
-		{
-			uint32 shard = (uint32) lfirst_int(id);
-
-			if (kluster_work_drops(shard, copy->after->database, copy->after->table))
-				kluster_work_set_aside(shard, copy->after->database, copy->after->table);
-			kluster_finish_copy(copy, shard);
-			kluster_put_in_place(copy->after, shard, &copy->copy, NULL, false);
-		}
-	}
 }

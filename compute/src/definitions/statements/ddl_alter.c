@@ -43,6 +43,7 @@
 #include "definitions/alter/alter_order.h"
 #include "definitions/alter/ddl_row_type.h"
 #include "definitions/alter/detached_bounds.h"
+#include "definitions/distribution/new_types.h"
 #include "definitions/distribution/partitions.h"
 #include "definitions/distribution/protection.h"
 #include "definitions/distribution/whole_table.h"
@@ -95,6 +96,7 @@ typedef struct Alteration
 	List *hidden_keys;	   /* ... and foreign keys */
 	List *known;		   /* of the rows, before the statement */
 	List *added;		   /* of String: the names of new columns */
+	bool hides_kind;	   /* while types change (new_types.h) */
 	AlterTableStmt *marks; /* see alter_order.h; NULL for ALTER TYPE */
 	KlusterExecute execute;
 } Alteration;
@@ -325,16 +327,14 @@ check_cast(Oid relid, const AlterTableCmd *command)
 }
 
 /* PostgreSQL checks the cast of a partitioned table itself, and would pass USING on to the partitions. */
-static void
-require_direct_cast(Oid relid, const AlterTableCmd *command)
+static bool
+lacks_direct_cast(Oid relid, const AlterTableCmd *command)
 {
 	AttrNumber number = get_attnum(relid, command->name);
 	Oid from = number <= 0 ? InvalidOid : get_atttype(relid, number);
 	Oid to = typenameTypeId(NULL, castNode(ColumnDef, command->def)->typeName);
 
-	if (OidIsValid(from) && !can_coerce_type(1, &from, &to, COERCION_ASSIGNMENT))
-		refuse(relid,
-			   "the type of a column of a partitioned table can only be changed to one that needs no USING");
+	return OidIsValid(from) && !can_coerce_type(1, &from, &to, COERCION_ASSIGNMENT);
 }
 
 static bool
@@ -467,17 +467,26 @@ retyped_tables(const Alteration *alteration, Oid relid)
 
 /* Before all other commands, because USING can read a column that they drop. */
 static void
-plan_type_change(const Alteration *alteration, Oid relid, const AlterTableCmd *command)
+plan_type_change(Alteration *alteration, Oid relid, const AlterTableCmd *command)
 {
 	List *tables = retyped_tables(alteration, relid);
 	ColumnDef *definition = castNode(ColumnDef, command->def);
-
 	/* Entries of the log were checked when they were defined. */
-	if (!kluster_replaying() &&
-		!kluster_plan_retyping(tables, command, is_cast(command, definition->raw_default)))
+	bool is_planned = kluster_replaying() ||
+					  kluster_plan_retyping(tables, command, is_cast(command, definition->raw_default));
+
+	if (!is_planned)
 		check_cast(relid, command);
-	if (get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE)
-		require_direct_cast(relid, command);
+	if (get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE &&
+		(lacks_direct_cast(relid, command) || kluster_is_distribution_column(tables, command->name)))
+	{
+		if (is_planned && alteration->name != NULL && kluster_follows_new_rule("types as foreign", true))
+			alteration->hides_kind = true;
+		else if (lacks_direct_cast(relid, command))
+			refuse(
+				relid,
+				"the type of a column of this partitioned table can only be changed to one that needs no USING");
+	}
 	definition->raw_default = NULL;
 }
 
@@ -738,6 +747,16 @@ execute_commands(Alteration *alteration, AlterTableStmt *statement)
 	CommandCounterIncrement();
 }
 
+static void
+change_types_as_foreign(Alteration *alteration, AlterTableStmt *types)
+{
+	ListCell *cell;
+
+	foreach(cell, types->cmds)
+		prepare_type_change(alteration, alteration->relid, lfirst(cell));
+	kluster_change_types(retyped_tables(alteration, alteration->relid), types, alteration->execute);
+}
+
 /* A new key must not take the name of one that is set aside. Among these, foreign keys must find constraints first. */
 static List *
 former_keys_first(List *keys)
@@ -949,6 +968,8 @@ kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, Kl
 	execute_commands(&alteration, kluster_take_drops(relid, statement));
 	alteration.marks = kluster_take_marks(statement);
 	later = kluster_take_later_defaults(statement);
+	if (alteration.hides_kind)
+		change_types_as_foreign(&alteration, kluster_take_types(statement));
 	execute_commands(&alteration, statement);
 	check_added_columns(&alteration);
 	if (kluster_has_command(statement->cmds, AT_ChangeOwner))

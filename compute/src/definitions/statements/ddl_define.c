@@ -21,6 +21,7 @@
 #include "base/compat.h"
 #include "base/elevation.h"
 #include "base/relation_facts.h"
+#include "constraints/whole_names.h"
 #include "definitions/alter/ddl_domain.h"
 #include "definitions/alter/ddl_row_type.h"
 #include "definitions/distribution/dumped_index.h"
@@ -59,6 +60,7 @@
 #include "definitions/tables/ddl_shards.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/views/view_rows.h"
+#include "table/part.h"
 #include "table/table_shape.h"
 #include "types/enum_label.h"
 
@@ -309,6 +311,26 @@ alter_sharded_table(Oid relid, Node *statement)
 							kluster_execute_part);
 }
 
+/* The rows that violate the new definition of a distributed table are found in its parts. */
+static void
+alter_with_rows(const KlusterCall *call, Oid relid, AlterTableStmt *statement)
+{
+	bool names_part = OidIsValid(kluster_table_of_part(relid));
+
+	PG_TRY();
+	{
+		kluster_alter_online(relid, (Node *) statement, call->context == PROCESS_UTILITY_TOPLEVEL,
+							 alter_sharded_table);
+	}
+	PG_CATCH();
+	{
+		if (names_part)
+			PG_RE_THROW();
+		kluster_raise_for_table();
+	}
+	PG_END_TRY();
+}
+
 static void
 alter_table(const KlusterCall *call, AlterTableStmt *statement)
 {
@@ -339,8 +361,7 @@ alter_table(const KlusterCall *call, AlterTableStmt *statement)
 			 kluster_has_own_indexes(relid))
 	{
 		require_unused(relid, "ALTER TABLE");
-		kluster_alter_online(relid, (Node *) statement, call->context == PROCESS_UTILITY_TOPLEVEL,
-							 alter_sharded_table);
+		alter_with_rows(call, relid, statement);
 		kluster_defining.defined = relid;
 	}
 	else

@@ -1,9 +1,11 @@
 /*
- * ddl_distribute.c: distributes new and existing tables.
+ * ddl_distribute.c: distributes new and existing tables, and changes their distribution.
  */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "access/xact.h"
+#include "catalog/dependency.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
@@ -12,14 +14,19 @@
 #include "storage/lmgr.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
 
 #include "base/compat.h"
+#include "base/ddl_settings.h"
 #include "definitions/distribution/conversion.h"
 #include "definitions/distribution/hash_key.h"
 #include "definitions/distribution/obstacles.h"
 #include "definitions/distribution/partitions.h"
 #include "definitions/distribution/protection.h"
+#include "definitions/distribution/stored_key.h"
+#include "definitions/keys/ddl_foreign_key_partition.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
+#include "definitions/keys/index_choice.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/placement/chosen_shard.h"
@@ -30,6 +37,7 @@
 #include "definitions/statements/ddl_distribute.h"
 #include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_layer.h"
+#include "definitions/tables/ddl_place.h"
 #include "definitions/tables/ddl_swap.h"
 #include "definitions/tables/ddl_track.h"
 #include "read/statistics/activity.h"
@@ -37,6 +45,7 @@
 #include "table/foreign_key.h"
 #include "table/options.h"
 #include "table/part.h"
+#include "table/partition_shard.h"
 #include "table/table_keys.h"
 
 /* A key of a shard would tie partitions to the other table, so that no move could spread them. */
@@ -103,9 +112,17 @@ partition_table(Oid relid, const KlusterDistribution *distribution)
 	List *partitions;
 	ListCell *cell;
 
-	if (kluster_replaying())
-		kluster_refuse_local_children(relid);
-	kluster_make_partitioned(relid, distribution->columns);
+	if (get_rel_relkind(relid) != RELKIND_PARTITIONED_TABLE)
+	{
+		if (kluster_replaying())
+			kluster_refuse_local_children(relid);
+		kluster_make_partitioned(relid, distribution->columns);
+	}
+	else if (distribution->columns != NIL)
+	{
+		kluster_remove_key(relid);
+		kluster_store_key(relid, kluster_key_of_columns(relid, distribution->columns));
+	}
 	if (!kluster_replaying())
 		kluster_check_stable_hash(relid);
 	partitions = kluster_create_partitions(relid, distribution->partitions);
@@ -124,24 +141,94 @@ mirror_table(Oid relid)
 	return list_make1_oid(relid);
 }
 
-/* NULL for an entry of the log. */
-static KlusterTableShape *
-begin_change(Oid relid, const KlusterDistribution *distribution)
+/* As for a new table. The copy changes the sizes of the shards, so the statement keeps the choice of its rehearsal. */
+static uint32
+choose_shard(Oid relid)
 {
+	static uint64 statement = 0;
+	static uint32 shard = 0;
+
+	if (shard == 0 || statement != kluster_track_seed())
+		shard = kluster_default_shard != 0 ? (uint32) kluster_default_shard
+										   : kluster_place_table(get_rel_namespace(relid));
+	statement = kluster_track_seed();
+	kluster_check_shard(psprintf("%u", shard));
+	return shard;
+}
+
+/* Makes a table whose parts are gone a sharded one. `named`: see KlusterDistribution. */
+static List *
+gather_table(Oid relid, const char *named)
+{
+	bool mirrors = named != NULL && strcmp(named, "all") == 0;
+	Relation table;
+	List *indexes;
+	ListCell *cell;
+
+	if (!mirrors)
+		kluster_defining.created_at = kluster_replaying() ? kluster_replay_shard()
+									  : named != NULL	  ? (uint32) strtoul(named, NULL, 10)
+														  : choose_shard(relid);
+	kluster_set_partition_shard(relid, NULL);
+	CommandCounterIncrement();
+	kluster_make_sharded(relid, mirrors ? named : psprintf("%u", kluster_defining.created_at));
+	if (named == NULL)
+		kluster_mark_chosen_shard(relid);
+	kluster_track_creation(relid);
+	table = table_open(relid, NoLock);
+	indexes = RelationGetIndexList(table);
+	table_close(table, NoLock);
+	foreach(cell, indexes)
+		kluster_choose_index_columns(lfirst_oid(cell));
+	return list_make1_oid(relid);
+}
+
+/* Only in the catalogs. The rewrite puts their tables aside. */
+static void
+drop_parts(const List *parts)
+{
+	ObjectAddresses *objects = new_object_addresses();
+	const ListCell *cell;
+
+	foreach(cell, parts)
+	{
+		ObjectAddress part;
+
+		if (!kluster_replaying())
+			kluster_track_handover(lfirst_oid(cell));
+		kluster_drop_entries_for(lfirst_oid(cell));
+		ObjectAddressSet(part, RelationRelationId, lfirst_oid(cell));
+		add_exact_object_address(&part, objects);
+	}
+	CommandCounterIncrement();
+	performMultipleDeletions(objects, DROP_RESTRICT, PERFORM_DELETION_INTERNAL);
+	CommandCounterIncrement();
+}
+
+/* `stored`: the table, or its parts. Returns their shapes; NIL for an entry of the log. */
+static List *
+begin_change(Oid relid, const List *stored, const KlusterDistribution *distribution)
+{
+	List *former = NIL;
+	const ListCell *table;
 	ListCell *cell;
 
 	if (kluster_replaying())
-		return NULL;
+		return NIL;
 	kluster_refuse_obstacles(relid, distribution);
 	/* An outer statement may have changed the table only in the catalogs so far. */
 	if (kluster_defining.depth > 1)
 		kluster_track_settle();
-	foreach(cell, kluster_linked_tables(relid))
-		LockRelationOid(lfirst_oid(cell), ShareRowExclusiveLock);
-	kluster_track_change(relid);
-	if (!kluster_is_rehearsal())
-		free_table(kluster_shape_at_shards(relid));
-	return kluster_shape_at_shards(relid);
+	foreach(table, stored)
+	{
+		foreach(cell, kluster_linked_tables(lfirst_oid(table)))
+			LockRelationOid(lfirst_oid(cell), ShareRowExclusiveLock);
+		kluster_track_change(lfirst_oid(table));
+		former = lappend(former, kluster_shape_at_shards(lfirst_oid(table)));
+	}
+	foreach(cell, kluster_is_rehearsal() ? NIL : former)
+		free_table(lfirst(cell));
+	return former;
 }
 
 /* A dump has the parts as ordinary partitions. SET (partitions = <their number>) makes them parts again. */
@@ -151,7 +238,7 @@ adopt_partitions(Oid relid, const KlusterDistribution *distribution)
 	List *partitions;
 	ListCell *cell;
 
-	if (distribution->columns != NIL || !kluster_has_hash_key(relid))
+	if (distribution->columns != NIL || distribution->partitions == 0 || !kluster_has_hash_key(relid))
 		return false;
 	partitions = find_inheritance_children(relid, AccessExclusiveLock);
 	foreach(cell, partitions)
@@ -171,29 +258,56 @@ adopt_partitions(Oid relid, const KlusterDistribution *distribution)
 	return true;
 }
 
+static bool
+has_distribution(Oid relid, const KlusterDistribution *distribution)
+{
+	const KlusterHashKey *key;
+	bool has;
+
+	if (distribution->columns == NIL ||
+		list_length(kluster_parts_by_remainder(relid)) != distribution->partitions)
+		return false;
+	key = kluster_read_key(relid);
+	has = key->count == list_length(distribution->columns);
+	for (int i = 0; has && i < key->count; i++)
+		has = key->columns[i] > 0 &&
+			  key->columns[i] == get_attnum(relid, strVal(list_nth(distribution->columns, i)));
+	return has;
+}
+
 void
 kluster_distribute_table(Oid relid, const AlterTableStmt *statement)
 {
 	const KlusterDistribution *distribution;
-	KlusterTableShape *before;
+	List *parts;
+	List *former;
 	List *tables;
 	ListCell *cell;
 
 	/* Checked before the lock, because a waiting lock request already blocks others. */
 	if (!object_ownercheck(RelationRelationId, relid, GetUserId()))
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_TABLE, get_rel_name(relid));
-	distribution = kluster_read_distribution(statement);
 	LockRelationOid(relid, AccessExclusiveLock);
-	if (adopt_partitions(relid, distribution))
+	distribution = kluster_read_distribution(relid, statement);
+	if (adopt_partitions(relid, distribution) || has_distribution(relid, distribution))
+	{
+		if (kluster_is_online())
+			kluster_rewrite_tables(NIL);
 		return;
-	before = begin_change(relid, distribution);
+	}
+	parts = kluster_is_distributed(relid) ? find_inheritance_children(relid, AccessExclusiveLock) : NIL;
+	former = begin_change(relid, parts != NIL ? parts : list_make1_oid(relid), distribution);
 	take_over_foreign_keys(relid);
-	tables = distribution->partitions == 0 ? mirror_table(relid) : partition_table(relid, distribution);
-	if (before == NULL)
+	if (parts != NIL)
+		drop_parts(parts);
+	tables = distribution->partitions > 0 ? partition_table(relid, distribution)
+			 : parts != NIL				  ? gather_table(relid, distribution->shard)
+										  : mirror_table(relid);
+	if (former == NIL)
 		return;
-	kluster_spread_table(before, tables);
-	if (distribution->partitions == 0)
-		kluster_remove_layers(before);
+	kluster_spread_table(relid, former, tables);
+	if (distribution->partitions == 0 && parts == NIL)
+		kluster_remove_layers(linitial(former));
 	else if (autovacuum_start_daemon)
 		foreach(cell, tables)
 			kluster_order_tasks_at_commit(lfirst_oid(cell), KLUSTER_TO_CHECK);

@@ -162,6 +162,24 @@ kluster_retyping_of(Oid relid, AttrNumber column)
 }
 
 void
+kluster_note_moving_rows(Oid relid, AttrNumber column)
+{
+	unconstify(KlusterRetyping *, kluster_retyping_of(relid, column))->moves_rows = true;
+}
+
+bool
+kluster_retyping_moves_rows(Oid relid)
+{
+	ListCell *cell;
+
+	foreach(cell, retypings)
+		if (((const KlusterRetyping *) lfirst(cell))->relid == relid &&
+			((const KlusterRetyping *) lfirst(cell))->moves_rows)
+			return true;
+	return false;
+}
+
+void
 kluster_end_retypings(Oid relid)
 {
 	ListCell *cell;
@@ -216,16 +234,24 @@ kluster_keeps_values(const KlusterRetyping *retyping)
 			is_integer(exprType((Node *) retyping->conversion)));
 }
 
-void
-kluster_note_restored_keys(const List *constraints)
+bool
+kluster_retypings_keep_values(void)
 {
 	ListCell *cell;
 
 	foreach(cell, retypings)
 		if (!kluster_keeps_values(lfirst(cell)))
-			return;
+			return false;
+	return retypings != NIL;
+}
+
+void
+kluster_note_restored_keys(const List *constraints)
+{
+	ListCell *cell;
+
 	/* The statement may go on to validate a key. */
-	foreach(cell, retypings != NIL ? constraints : NIL)
+	foreach(cell, kluster_retypings_keep_values() ? constraints : NIL)
 		if (!kluster_read_foreign_key_entry(lfirst_oid(cell))->not_valid)
 			kept_keys = lappend_oid(kept_keys, lfirst_oid(cell));
 }

@@ -18,6 +18,7 @@ typedef struct KlusterRetyping
 	bool is_cast; /* so the shard may be able to compute it */
 	TupleDesc before;
 	Expr *conversion; /* of a row as it was before */
+	bool moves_rows;  /* the table is a part, and the new value can have another hash */
 } KlusterRetyping;
 
 /* Call it when a statement begins, because an error may have ended the last one. */
@@ -35,6 +36,10 @@ pg_noreturn extern void kluster_refuse_conversion(const AlterTableCmd *command, 
 /* NULL if this statement does not change the type of the column. */
 extern const KlusterRetyping *kluster_retyping_of(Oid relid, AttrNumber column);
 
+/* Records that the new values of this column of a part can belong to other parts. */
+extern void kluster_note_moving_rows(Oid relid, AttrNumber column);
+extern bool kluster_retyping_moves_rows(Oid relid);
+
 /* Call it when the rows of the table have their new values, so that a further rewrite would not convert them again. */
 extern void kluster_end_retypings(Oid relid);
 
@@ -43,6 +48,9 @@ extern bool kluster_only_relabels(const KlusterRetyping *retyping);
 
 /* Is each new value equal to the former one, unless the conversion fails? */
 extern bool kluster_keeps_values(const KlusterRetyping *retyping);
+
+/* Does the statement change types, and keep all values? Then the keys that it defines again still hold. */
+extern bool kluster_retypings_keep_values(void);
 
 /* Records the foreign keys that were defined again because a column has got another type. */
 extern void kluster_note_restored_keys(const List *constraints);

@@ -45,6 +45,7 @@ typedef struct Tracked
 {
 	Oid relid;
 	KlusterTableShape *before; /* NULL: created by the statement */
+	bool is_handed_over;
 } Tracked;
 
 typedef struct Check
@@ -137,7 +138,7 @@ track(Oid relid, bool created, LOCKMODE mode)
 	if (!is_tracking() || entry_of(relid) != NULL || !exclude_other_ddl(relid, mode))
 		return;
 	caller = MemoryContextSwitchTo(context);
-	entry = palloc(sizeof(Tracked));
+	entry = palloc0(sizeof(Tracked));
 	entry->relid = relid;
 	entry->before = created ? NULL : kluster_read_shape(relid);
 	if (!created)
@@ -288,6 +289,13 @@ kluster_untrack(Oid relid)
 }
 
 void
+kluster_track_handover(Oid relid)
+{
+	KLUSTER_ASSERT(entry_of(relid) != NULL);
+	entry_of(relid)->is_handed_over = true;
+}
+
+void
 kluster_settle_dropped_keys(void)
 {
 	ListCell *cell;
@@ -377,6 +385,8 @@ note_table_drop(Oid relid)
 	Oid table = kluster_table_of_part(relid);
 
 	KLUSTER_ASSERT(kluster_has_exclusive_lock(relid));
+	if (entry_of(relid) != NULL && entry_of(relid)->is_handed_over)
+		return;
 	if (OidIsValid(table) && !kluster_manages_parts())
 		kluster_check_when_settled(require_dropped, table);
 	kluster_drop_at_shards(kluster_read_place(relid));

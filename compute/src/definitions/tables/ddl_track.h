@@ -45,6 +45,9 @@ extern void kluster_track_replacement(KlusterTableShape *shape);
 /* Records that the caller does all that the shards need for this table. */
 extern void kluster_untrack(Oid relid);
 
+/* Records that the caller takes the rows of a changed table elsewhere. So its drop changes only the catalogs. */
+extern void kluster_track_handover(Oid relid);
+
 /* The first part of kluster_track_settle(): drops foreign keys on the shards. */
 extern void kluster_settle_dropped_keys(void);
 

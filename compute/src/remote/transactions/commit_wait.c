@@ -25,9 +25,9 @@
 
 /* The names, as Strings. `among`: NIL for all. */
 static List *
-prepared_on(uint32 shard, const List *among)
+prepared_on(KlusterConnection *connection, const List *among)
 {
-	KlusterResult *result = kluster_query(kluster_connection(shard, KLUSTER_READ), "XA RECOVER");
+	KlusterResult *result = kluster_query(connection, "XA RECOVER");
 	KlusterGlobalTransaction transaction;
 	List *prepared = NIL;
 	char **values;
@@ -45,13 +45,20 @@ prepared_on(uint32 shard, const List *among)
 	return prepared;
 }
 
-void
-kluster_await_prepared(uint32 shard)
+static KlusterConnection *
+reading_connection(uint32 shard)
+{
+	return kluster_connection(shard, KLUSTER_READ);
+}
+
+static void
+await_prepared(uint32 shard, KlusterConnection *(*connect)(uint32 shard))
 {
 	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), MOST_MILLISECONDS);
 	long pause = FIRST_PAUSE;
 
-	for (List *prepared = prepared_on(shard, NIL); prepared != NIL; prepared = prepared_on(shard, prepared))
+	for (List *prepared = prepared_on(connect(shard), NIL); prepared != NIL;
+		 prepared = prepared_on(connect(shard), prepared))
 	{
 		if (GetCurrentTimestamp() >= until)
 			ereport(ERROR,
@@ -65,6 +72,18 @@ kluster_await_prepared(uint32 shard)
 		CHECK_FOR_INTERRUPTS();
 	}
 	kluster_end_wait();
+}
+
+void
+kluster_await_prepared(uint32 shard)
+{
+	await_prepared(shard, reading_connection);
+}
+
+void
+kluster_await_prepared_for_ddl(uint32 shard)
+{
+	await_prepared(shard, kluster_ddl_connection);
 }
 
 void

@@ -12,6 +12,9 @@
 /* Returns when the branches that are prepared on the shard now have ended. */
 extern void kluster_await_prepared(uint32 shard);
 
+/* The same outside of the transaction. */
+extern void kluster_await_prepared_for_ddl(uint32 shard);
+
 /*
  * The same for branches from before a restart or a failover, which have lost the locks of rows that they have not changed. They are older
  * than any connection, so each asks only once.

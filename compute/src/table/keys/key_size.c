@@ -26,8 +26,8 @@ kluster_type_bytes(const char *type)
 	{
 		const char *type;
 		int bytes;
-	} fixed[] = {{"tinyint(1)", 1}, {"smallint", 2}, {"int", 4},  {"int unsigned", 4},
-				 {"bigint", 8},		{"double", 8},	 {"date", 3}, {"binary(16)", 16}};
+	} fixed[] = {{"tinyint(1)", 1},		 {"smallint", 2}, {"int", 4},  {"int unsigned", 4}, {"bigint", 8},
+				 {"bigint unsigned", 8}, {"double", 8},	  {"date", 3}, {"binary(16)", 16}};
 	int length;
 	int scale;
 

@@ -3,104 +3,20 @@
  */
 #include "postgres.h"
 
-#include "access/genam.h"
 #include "access/htup_details.h"
-#include "access/table.h"
 #include "access/xact.h"
 #include "catalog/pg_am.h"
-#include "catalog/pg_attrdef.h"
-#include "catalog/pg_class.h"
-#include "catalog/pg_constraint.h"
-#include "catalog/pg_depend.h"
 #include "catalog/pg_partitioned_table.h"
-#include "catalog/pg_trigger.h"
-#include "catalog/pg_type.h"
-#include "commands/comment.h"
 #include "commands/defrem.h"
 #include "nodes/parsenodes.h"
 #include "parser/parse_func.h"
 #include "utils/builtins.h"
-#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
 #include "table/dump.h"
 #include "table/part.h"
 #include "table/shown/dumped_table.h"
-
-static bool
-is_inherited_trigger(Oid trigger)
-{
-	Relation catalog = table_open(TriggerRelationId, AccessShareLock);
-	ScanKeyData key;
-	SysScanDesc scan;
-	HeapTuple row;
-	bool is;
-
-	ScanKeyInit(&key, Anum_pg_trigger_oid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(trigger));
-	scan = systable_beginscan(catalog, TriggerOidIndexId, true, NULL, 1, &key);
-	row = systable_getnext(scan);
-	is = row == NULL || OidIsValid(((Form_pg_trigger) GETSTRUCT(row))->tgparentid);
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
-	return is;
-}
-
-static bool
-comes_from_table(const FormData_pg_depend *dependency)
-{
-	HeapTuple row;
-
-	switch (dependency->classid)
-	{
-		case TypeRelationId:
-		case AttrDefaultRelationId:
-			return true;
-		case RelationRelationId:
-			/* A column that is generated depends on others. */
-			return dependency->objid == dependency->refobjid || get_rel_relispartition(dependency->objid);
-		case TriggerRelationId:
-			return is_inherited_trigger(dependency->objid);
-		case ConstraintRelationId:
-			row = SearchSysCacheCopy1(CONSTROID, ObjectIdGetDatum(dependency->objid));
-			return row == NULL || !((Form_pg_constraint) GETSTRUCT(row))->conislocal ||
-				   OidIsValid(((Form_pg_constraint) GETSTRUCT(row))->conparentid);
-		default:
-			return false;
-	}
-}
-
-static bool
-has_own_objects(Oid part)
-{
-	Relation catalog = table_open(DependRelationId, AccessShareLock);
-	ScanKeyData keys[2];
-	SysScanDesc scan;
-	HeapTuple row;
-	bool found = GetComment(part, RelationRelationId, 0) != NULL;
-
-	ScanKeyInit(&keys[0], Anum_pg_depend_refclassid, BTEqualStrategyNumber, F_OIDEQ,
-				ObjectIdGetDatum(RelationRelationId));
-	ScanKeyInit(&keys[1], Anum_pg_depend_refobjid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(part));
-	scan = systable_beginscan(catalog, DependReferenceIndexId, true, NULL, lengthof(keys), keys);
-	while (!found && HeapTupleIsValid(row = systable_getnext(scan)))
-		found = !comes_from_table((Form_pg_depend) GETSTRUCT(row));
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
-	return found;
-}
-
-/* 0 if it is gone. */
-static int
-modulus_of(Oid part)
-{
-	HeapTuple row = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(part));
-	bool is_null = true;
-	Datum bound =
-		row == NULL ? (Datum) 0 : SysCacheGetAttr(RELOID, row, Anum_pg_class_relpartbound, &is_null);
-
-	return is_null ? 0 : castNode(PartitionBoundSpec, stringToNode(TextDatumGetCString(bound)))->modulus;
-}
 
 static const oidvector *
 vector_of(HeapTuple key, AttrNumber column)
@@ -143,14 +59,14 @@ static bool
 can_be_whole(Oid relid)
 {
 	HeapTuple key = SearchSysCacheCopy1(PARTRELID, ObjectIdGetDatum(relid));
-	List *parts = kluster_table_parts(relid);
+	List *parts = kluster_parts_by_remainder(relid);
 	ListCell *cell;
 
 	if (key == NULL || parts == NIL || !OidIsValid(kluster_dumped_type_function()) ||
 		!has_plain_key(relid, key))
 		return false;
 	foreach(cell, parts)
-		if (modulus_of(lfirst_oid(cell)) != list_length(parts) || has_own_objects(lfirst_oid(cell)))
+		if (kluster_has_own_object(lfirst_oid(cell), NULL))
 			return false;
 	return true;
 }
