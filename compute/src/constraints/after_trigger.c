@@ -198,11 +198,18 @@ kluster_queue_early_triggers(TriggerDesc *early, ModifyTableState *owner, Result
 										  ? owner->mt_oc_transition_capture
 										  : owner->mt_transition_capture;
 
+	TransitionCaptureState only_tables;
+
 	if (early == NULL)
 		return;
-	/* The row triggers of a child cannot have transition tables. */
-	if (target->ri_RelationDesc->rd_rel->relispartition)
-		capture = NULL;
+	/* The triggers of a part get the transition tables, which have their rows from write/transition.h. */
+	if (capture != NULL && target->ri_RelationDesc->rd_rel->relispartition)
+	{
+		only_tables = *capture;
+		only_tables.tcs_insert_new_table = only_tables.tcs_delete_old_table = false;
+		only_tables.tcs_update_old_table = only_tables.tcs_update_new_table = false;
+		capture = &only_tables;
+	}
 	target->ri_TrigDesc = early;
 	if (before == NULL)
 		ExecARInsertTriggers(estate, target, after, NIL, capture);

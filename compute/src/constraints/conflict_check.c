@@ -504,7 +504,6 @@ kluster_added_values(const KlusterConflictCheck *check, int number)
 void
 kluster_search_also(KlusterConflictCheck *check, Oid index)
 {
-	KLUSTER_ASSERT(is_unique(check));
 	/* The list has its first member already, so it stays in its memory context. */
 	check->searched_places = list_append_unique_ptr(check->searched_places, place_of(check, index, false));
 }

@@ -35,7 +35,7 @@ is_initially_deferred(Oid constraint)
 static Oid
 global_of(Relation index)
 {
-	return index->rd_index->indisunique && index->rd_rel->relispartition
+	return (index->rd_index->indisunique || index->rd_index->indisexclusion) && index->rd_rel->relispartition
 			   ? kluster_global_index(RelationGetRelid(index))
 			   : InvalidOid;
 }

@@ -28,6 +28,20 @@ typedef struct Entry
 static HTAB *cache = NULL;
 static bool is_current = false;
 
+static Oid
+conflict_operator(Relation index, int position)
+{
+	Oid type = index->rd_opcintype[position];
+	Oid *operators;
+	Oid *functions;
+	uint16 *strategies;
+
+	if (!index->rd_index->indisexclusion)
+		return get_opfamily_member(index->rd_opfamily[position], type, type, BTEqualStrategyNumber);
+	RelationGetExclusionInfo(index, &operators, &functions, &strategies);
+	return operators[position];
+}
+
 /* Values that the index takes for equal must be equal for the partition key. */
 static bool
 has_part(Relation index, PartitionKey key, int part)
@@ -44,8 +58,7 @@ has_part(Relation index, PartitionKey key, int part)
 		if (index->rd_index->indkey.values[i] == key->partattrs[part] &&
 			(collation == key->partcollation[part] || !OidIsValid(collation) ||
 			 get_collation_isdeterministic(collation)) &&
-			get_opfamily_member(index->rd_opfamily[i], index->rd_opcintype[i], index->rd_opcintype[i],
-								BTEqualStrategyNumber) == equality)
+			conflict_operator(index, i) == equality)
 			return true;
 	}
 	return false;
@@ -56,7 +69,9 @@ kluster_missing_key_part(Relation table, Relation index)
 {
 	PartitionKey key = RelationGetPartitionKey(table);
 
-	for (int i = 0; key != NULL && index->rd_index->indisunique && i < key->partnatts; i++)
+	for (int i = 0; key != NULL && (index->rd_index->indisunique || index->rd_index->indisexclusion) &&
+					i < key->partnatts;
+		 i++)
 		if (!has_part(index, key, i))
 			return i;
 	return -1;

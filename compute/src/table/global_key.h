@@ -2,7 +2,7 @@
  * global_key.h: unique keys of a partitioned table that lack a column of its partition key (docs/internals/global-keys.md).
  *
  * The catalogs have them like other keys, so each partition has a unique index. Nothing marks them: whoever writes a value finds out
- * here that other partitions could have it too.
+ * here that other partitions could have it too. An exclusion constraint counts as such a key, unless it compares the column with "=".
  */
 #ifndef KLUSTER_GLOBAL_KEY_H
 #define KLUSTER_GLOBAL_KEY_H

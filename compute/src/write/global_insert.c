@@ -58,7 +58,8 @@ kluster_prepare_global_keys(KlusterModify *modify, const ModifyTable *plan)
 	foreach(cell, modify->written_keys)
 	{
 		KlusterWrittenKey *written = lfirst(cell);
-		bool is_settled = settles && OidIsValid(written->key->global) && !written->key->deferrable;
+		bool is_settled = settles && OidIsValid(written->key->global) && !written->key->deferrable &&
+						  (!written->key->excludes || is_arbiter(modify, written->key));
 
 		/* A conflict in an arbiter comes before the violation of another key. */
 		if (is_settled && is_arbiter(modify, written->key))

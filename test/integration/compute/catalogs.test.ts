@@ -7,7 +7,7 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
 import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { postgresWithExtension } from '../../support/compute-engines.ts';
-import { dumpedSchema } from '../../support/sql/dumped-schema.ts';
+import { dumpedDistribution, dumpedSchema } from '../../support/sql/dumped-schema.ts';
 import { sizeQuestions } from '../../support/sql/size-questions.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 import { startServerPair, type ServerPair } from '../../support/server-pair.ts';
@@ -138,6 +138,30 @@ test('a dump is the same as that of PostgreSQL, and both servers restore it with
   }
   await pair.run('DROP DATABASE dumped');
   await pair.run('DROP DATABASE restored');
+}, 120_000);
+
+test('the dump of a distributed table has what PostgreSQL refuses for partitioned ones', async () => {
+  const [cluster, plain] = [pair.node.address, pair.plainAddress];
+  const file = join(await scratchDirectory(), 'distributed.sql');
+  const dump = async (database: string, server = cluster) =>
+    lines(await run('pg_dump', [], database, server));
+  const load = (database: string, server = cluster) =>
+    run('psql', ['-v', 'ON_ERROR_STOP=1', '-f', file], database, server);
+  for (const database of ['whole', 'loaded', 'in_parts']) await pair.run(`CREATE DATABASE ${database}`);
+  for (const server of [cluster, plain])
+    await run('psql', ['-v', 'ON_ERROR_STOP=1', '-c', dumpedDistribution], 'whole', server);
+  await writeFile(file, await run('pg_dump', [], 'whole'));
+  for (const server of [cluster, plain]) {
+    await load('loaded', server);
+    expect(await dump('loaded', server)).toEqual(await dump('whole', server));
+  }
+  await run('psql', ['-c', "COMMENT ON TABLE stay_p0 IS 'its own'"], 'whole');
+  await writeFile(file, await run('pg_dump', [], 'whole'));
+  await load('in_parts');
+  expect(await dump('in_parts')).toEqual(await dump('whole'));
+  const overlap = "INSERT INTO room VALUES (1); INSERT INTO stay VALUES (3, 1, '[1,5)')";
+  await expect(run('psql', ['-c', overlap], 'in_parts')).rejects.toThrow('"stay_nights_excl"');
+  for (const database of ['whole', 'loaded', 'in_parts']) await pair.run(`DROP DATABASE ${database}`);
 }, 120_000);
 
 test('a dump with foreign data makes the same tables on the same shards in another database', async () => {

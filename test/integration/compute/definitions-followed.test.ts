@@ -292,6 +292,14 @@ test.each([
   await after.query(`DROP TABLE afterwards, holder, ${happens ? 'made' : 'doomed'}`);
 });
 
+test('killed when all partitions have a new column, a table has it nowhere', async () => {
+  const before = await node.session();
+  await before.query('CREATE TABLE spread (id int PRIMARY KEY) WITH (distribute_by = id, partitions = 4)');
+  const after = await dieAt(node, 'ddl_shard', 'ALTER TABLE spread ADD lost int');
+  await after.query('ALTER TABLE spread ADD lost text; DROP TABLE spread');
+  expect(await openIntents(node)).toBe(0);
+});
+
 test('DDL is tried again if it gets no lock on the metadata server in time', async () => {
   const session = await node.session();
   let made: Promise<unknown> | undefined;

@@ -231,3 +231,79 @@ test('what cannot be distributed is refused, with the reason', async () => {
   );
   expect((await tablesAtShards(node)).filter((table) => /\.t(_p\d)?$/u.test(table))).toEqual([]);
 });
+
+test('others write while the rows are compared for a global key, and cannot add a duplicate', async () => {
+  const [maker, two] = [await node.session(), await other.session()];
+  await one.query(`CREATE FUNCTION held(code int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
+      IF EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass('badge_code') AND NOT indisvalid AND xmin <> pg_current_xact_id()::xid)
+         AND current_query() ~ '^CREATE' THEN PERFORM pg_advisory_xact_lock_shared(7); END IF; RETURN code; END $$;
+    CREATE TABLE badge (id int PRIMARY KEY, code int) WITH (distribute_by = id); INSERT INTO badge VALUES (1, 1), (3, 3);
+    SELECT pg_advisory_lock(7)`);
+  const made = outcome(maker, 'CREATE UNIQUE INDEX CONCURRENTLY badge_code ON badge (held(code))');
+  const waits =
+    "SELECT count(*)::int FROM pg_locks WHERE locktype = 'advisory' AND objid = 7 AND NOT granted";
+  await expect.poll(() => outcome(one, waits), { timeout: 30_000 }).toEqual([[1]]);
+  expect(await outcome(two, 'INSERT INTO badge VALUES (2, 3)')).toBe('23505');
+  expect(await outcome(two, 'INSERT INTO badge VALUES (2, 2) RETURNING id')).toEqual([[2]]);
+  await one.query('SELECT pg_advisory_unlock(7)');
+  expect(await made).toEqual([]);
+  expect(
+    await outcome(two, "SELECT indisvalid FROM pg_index WHERE indexrelid = 'badge_code'::regclass"),
+  ).toEqual([[true]]);
+});
+
+test('DDL writes its intents and asks each shard once, however many partitions there are', async () => {
+  const executed = async (where: number | 'metadata', pattern: string): Promise<number> => {
+    const [row] = await rowsAt(
+      node,
+      where,
+      `SELECT COALESCE(SUM(COUNT_STAR), 0) AS n FROM performance_schema.events_statements_summary_by_digest WHERE DIGEST_TEXT REGEXP '${pattern}'`,
+    );
+    return Number(row?.['n']);
+  };
+  const counts = async (): Promise<number[]> => [
+    await executed('metadata', '^INSERT INTO .*kluster_ddl_intents'),
+    await executed('metadata', '^DELETE FROM .*kluster_ddl_intents. WHERE .id'),
+    await executed(1, '^SELECT .*information_schema. [.] .(COLUMNS|SCHEMATA)'),
+    await executed(1, '^SET SESSION .lock_wait_timeout'),
+  ];
+  for (const [statement, expected] of [
+    [
+      'CREATE TABLE many (id int PRIMARY KEY, a int UNIQUE) WITH (distribute_by = id, partitions = 8)',
+      [1, 0, 1, 1],
+    ],
+    ['ALTER TABLE many ADD b int', [1, 0, 1, 1]],
+    ['CREATE INDEX ON many (b)', [1, 0, 1, 1]],
+    ['DROP TABLE many', [1, 1, 0, 1]],
+  ] as const) {
+    const before = await counts();
+    await one.query(statement);
+    expect
+      .soft(
+        (await counts()).map((count, i) => count - (before[i] ?? 0)),
+        statement,
+      )
+      .toEqual(expected);
+  }
+});
+
+test('DDL that fails for one partition is undone for all, and one that is in use only delays it', async () => {
+  await one.query(`CREATE TABLE uneven (id int, n int) WITH (distribute_by = id, partitions = 6);
+    INSERT INTO uneven SELECT i, i FROM generate_series(1, 30) i; INSERT INTO uneven VALUES (3, 3)`);
+  const added = `SELECT 1 FROM information_schema.COLUMNS WHERE TABLE_NAME LIKE 'uneven%' AND COLUMN_NAME = 'more'`;
+  const columns = async () => (await rowsAt(node, 1, added)).length + (await rowsAt(node, 2, added)).length;
+  await expect(one.query('ALTER TABLE uneven ADD more int, ADD UNIQUE (id, n)')).rejects.toMatchObject({
+    code: '23505',
+    detail: 'Key (id, n)=(3, 3) is duplicated.',
+  });
+  // The error comes before the rollback.
+  await one.query('SELECT 1');
+  expect(await columns()).toBe(0);
+  const reader = rowsAt(node, 1, 'SELECT SLEEP(1) FROM `postgres_$$_public`.uneven_p2 LIMIT 1');
+  const sleeping = "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep'";
+  await expect.poll(() => rowsAt(node, 1, sleeping)).toHaveLength(1);
+  await one.query('ALTER TABLE uneven ADD more int');
+  await reader;
+  expect(await columns()).toBe(6);
+  expect(await openIntents(node)).toBe(0);
+});

@@ -78,13 +78,7 @@ export const refusedDistributions: readonly (readonly [string, string])[] = [
   ],
   [`CREATE TYPE e AS ENUM ('a'); CREATE TABLE t (a e); ${by('a')}`, 'differ between compute nodes'],
   [`CREATE TABLE t (a int, b int GENERATED ALWAYS AS (a) STORED); ${by('b')}`, 'generated column'],
-  [`CREATE TABLE t (a int, EXCLUDE (a WITH =)); ${by('a')}`, 'exclusion constraint'],
-  [`CREATE TABLE t (a int CHECK (a > 0) NO INHERIT); ${by('a')}`, 'NO INHERIT'],
   [`CREATE TABLE t (a int); CREATE TABLE u () INHERITS (t); ${by('a')}`, 'inheritance'],
-  [
-    `CREATE TABLE t (a int PRIMARY KEY); ALTER TABLE t ADD FOREIGN KEY (a) REFERENCES t NOT VALID; ${by('a')}`,
-    'VALIDATE',
-  ],
   [`CREATE TABLE t (a int); ${by('a')}, ADD b int`, 'statement of its own'],
   [`CREATE TABLE t (a int) PARTITION BY HASH (a); ${by('a')}`, 'repartition_tables'],
   ['CREATE TABLE t (a int); ALTER TABLE t RESET (distribute_by)', 'cannot reset'],

@@ -26,3 +26,16 @@ export const dumpedSchema = `
   INSERT INTO part VALUES (1, 1, '2026-01-31'), (2, 1, NULL);
   INSERT INTO note VALUES (1, 2, 1, 5);
   INSERT INTO heir VALUES ('[1,2)', E'tab\\there')`;
+
+/** What PostgreSQL would refuse for a partitioned table. A cluster distributes the table, because of the comment. */
+export const dumpedDistribution = `
+  CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+  CREATE TABLE room (id int PRIMARY KEY);
+  CREATE TABLE stay (guest /* kluster: distribute_by 1, partitions 2 */ int, room int, nights int4range,
+    EXCLUDE USING gist (nights WITH &&)) WITH (fillfactor = 70);
+  INSERT INTO stay VALUES (1, 1, '[1,2)');
+  ALTER TABLE stay ADD id int GENERATED ALWAYS AS IDENTITY, ADD FOREIGN KEY (room) REFERENCES room NOT VALID;
+  CREATE UNIQUE INDEX stay_id ON stay (id);
+  ALTER TABLE stay ADD PRIMARY KEY USING INDEX stay_id, CLUSTER ON stay_id, REPLICA IDENTITY FULL;
+  CREATE CONSTRAINT TRIGGER late AFTER INSERT ON stay DEFERRABLE FOR EACH ROW EXECUTE FUNCTION keep();
+  CREATE TRIGGER added AFTER INSERT ON stay REFERENCING NEW TABLE AS added FOR EACH ROW EXECUTE FUNCTION keep()`;

@@ -25,7 +25,10 @@
 
 #include "base/assertion.h"
 #include "definitions/distribution/conversion.h"
+#include "definitions/distribution/partitions.h"
 #include "definitions/distribution/stored_key.h"
+#include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_decision.h"
 #include "definitions/tables/ddl_track.h"
 #include "index/index_column.h"
 #include "table/foreign_key.h"
@@ -71,13 +74,13 @@ remove_column_options(Relation table)
 	table_close(catalog, RowExclusiveLock);
 }
 
-/* A dump with CLUSTER ON for a partitioned table could not be restored. */
 static void
 convert_indexes(Relation table)
 {
 	ListCell *cell;
 
-	mark_index_clustered(table, InvalidOid, true);
+	if (!kluster_follows_new_rule(KLUSTER_AS_ORDINARY, true))
+		mark_index_clustered(table, InvalidOid, true);
 	CommandCounterIncrement();
 	foreach(cell, RelationGetIndexList(table))
 		kluster_set_index_option(lfirst_oid(cell), kluster_index_option(NIL));
@@ -95,6 +98,42 @@ let_foreign_keys_be_inherited(Oid relid, bool may)
 		((Form_pg_constraint) GETSTRUCT(row))->connoinherit = !may;
 		store(ConstraintRelationId, row);
 	}
+}
+
+void
+kluster_report_inherited_constraint(const char *table)
+{
+	if (!kluster_replaying())
+		ereport(NOTICE,
+				(errmsg("a constraint of distributed table \"%s\" is kept without NO INHERIT", table),
+				 errdetail("It holds for all rows of the table, and no table can inherit from this one.")));
+}
+
+static void
+let_checks_be_inherited(Relation table)
+{
+	Relation catalog = table_open(ConstraintRelationId, RowExclusiveLock);
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple row;
+
+	ScanKeyInit(&key, Anum_pg_constraint_conrelid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(RelationGetRelid(table)));
+	scan = systable_beginscan(catalog, ConstraintRelidTypidNameIndexId, true, NULL, 1, &key);
+	while (HeapTupleIsValid(row = systable_getnext(scan)))
+	{
+		HeapTuple copy = heap_copytuple(row);
+		Form_pg_constraint form = (Form_pg_constraint) GETSTRUCT(copy);
+
+		/* What remains are checks, and NOT NULL since PostgreSQL 18. */
+		if (!form->connoinherit || OidIsValid(form->conindid) || form->contype == CONSTRAINT_TRIGGER)
+			continue;
+		form->connoinherit = false;
+		CatalogTupleUpdate(catalog, &copy->t_self, copy);
+		kluster_report_inherited_constraint(RelationGetRelationName(table));
+	}
+	systable_endscan(scan);
+	table_close(catalog, RowExclusiveLock);
 }
 
 /* They describe the same rows, which are now those of the partitions, or no longer. Extended statistics come with the next sample. */
@@ -180,6 +219,7 @@ kluster_make_partitioned(Oid relid, const List *columns)
 	remove_column_options(table);
 	convert_indexes(table);
 	let_foreign_keys_be_inherited(relid, true);
+	let_checks_be_inherited(table);
 	convert_statistics(table, true);
 	table_close(table, NoLock);
 	leave_server(relid);

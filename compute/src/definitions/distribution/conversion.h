@@ -24,4 +24,7 @@ extern void kluster_set_relation_kind(Oid relid, char kind);
 /* PostgreSQL takes a new partition for empty, and so calls its constraints valid. This corrects them. */
 extern void kluster_inherit_not_valid(Oid parent, Oid partition);
 
+/* Tells the client that a constraint loses NO INHERIT. */
+extern void kluster_report_inherited_constraint(const char *table);
+
 #endif

@@ -150,12 +150,12 @@ check_index(Relation table, Relation index)
 	int missing = kluster_missing_key_part(table, index);
 	AttrNumber column = missing < 0 ? 0 : RelationGetPartitionKey(table)->partattrs[missing];
 
-	if (index->rd_index->indisexclusion)
+	if (index->rd_index->indisexclusion && kluster_store_has_nodes_before(9))
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("cannot distribute table \"%s\": it has exclusion constraint \"%s\"",
 							   RelationGetRelationName(table), RelationGetRelationName(index)),
-						errdetail("A partitioned table cannot have one."),
-						errhint("Drop the constraint. You can add it to each partition afterwards.")));
+						errdetail("A compute node of the cluster has an extension before 1.9."),
+						errhint("Update and restart all compute nodes first.")));
 	if (missing < 0)
 		return;
 	if (kluster_store_has_nodes_before(9))

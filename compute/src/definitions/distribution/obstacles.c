@@ -33,7 +33,7 @@
 #include "table/part.h"
 #include "table/table_shape.h"
 
-#define NOT_PARTITIONED "A partitioned table cannot have one."
+#define NOT_PARTITIONED "A compute node with an extension before 1.9 could not keep it."
 
 /* The columns of the catalogs that have analysed queries. */
 static const struct
@@ -306,10 +306,12 @@ check_undistributed(Relation table, const KlusterDistribution *distribution)
 				   "Add distribute_by = column.");
 		kluster_check_key_columns_of(table, distribution->columns);
 		check_relatives(table);
-		check_constraints(table);
-		check_triggers(table);
 		if (kluster_store_has_nodes_before(9))
+		{
+			check_constraints(table);
+			check_triggers(table);
 			check_users(table);
+		}
 	}
 }
 

@@ -249,3 +249,25 @@ kluster_gather_parts(Oid relid)
 		if (get_rel_namespace(lfirst_oid(cell)) != schema)
 			move_part(lfirst_oid(cell), schema);
 }
+
+/* The last table that was created with distribute_by. */
+static Oid expects_parts = InvalidOid;
+
+void
+kluster_expect_parts(Oid relid)
+{
+	expects_parts = relid;
+}
+
+bool
+kluster_may_be_distributed(Oid relid)
+{
+	return kluster_has_hash_key(relid) && (relid == expects_parts || kluster_replaying() ||
+										   kluster_manages_parts() || kluster_is_distributed(relid));
+}
+
+bool
+kluster_acts_as_ordinary(Oid relid)
+{
+	return kluster_may_be_distributed(relid) && kluster_follows_new_rule(KLUSTER_AS_ORDINARY, true);
+}

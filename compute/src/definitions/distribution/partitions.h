@@ -26,4 +26,14 @@ extern void kluster_gather_parts(Oid relid);
 /* After RENAME CONSTRAINT, which leaves the former name of a foreign key in the partitions. */
 extern void kluster_rename_key_of_parts(Oid relid, const char *former, const char *name);
 
+/* Lets a new table count as distributed before it has its parts. */
+extern void kluster_expect_parts(Oid relid);
+
+/* Is it distributed, or may it get its parts later? A backup and a snapshot mark them only after their keys. */
+extern bool kluster_may_be_distributed(Oid relid);
+
+/* Does the running statement also give it what PostgreSQL refuses for partitioned tables? Ask only if the statement needs this. */
+extern bool kluster_acts_as_ordinary(Oid relid);
+#define KLUSTER_AS_ORDINARY "as an ordinary table"
+
 #endif

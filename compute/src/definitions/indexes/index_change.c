@@ -44,38 +44,38 @@ clauses(const List *columns, const char *words, Describe describe)
 	return out.data;
 }
 
-static void
-alter_shards(const KlusterTableShape *shape, const KlusterShapeStep *step)
+static KlusterShapeStep *
+copy_step(KlusterShapeStep step)
+{
+	return memcpy(palloc(sizeof(step)), &step, sizeof(step));
+}
+
+static List *
+add_steps(List *tables, const KlusterTableShape *shape, List *steps)
 {
 	ListCell *cell;
 
 	foreach(cell, kluster_shards_of(shape))
-	{
-		KlusterWork alter = kluster_alter_step(shape, (uint32) lfirst_int(cell), step);
-
-		kluster_do_alter(&alter, shape->relid);
-	}
+		tables = lappend(tables, kluster_table_steps(shape, (uint32) lfirst_int(cell), steps));
+	return tables;
 }
 
 /* One at a time, because MySQL would copy the table for a multi-valued index together with another change. */
-static void
-build_index(const KlusterTableShape *shape, KlusterIndexColumn *column)
+static List *
+index_steps(const List *columns, bool of_digests)
 {
-	KlusterShapeStep step = {.now = clauses(list_make1(column), "ADD ", kluster_append_index_column_key),
-							 .back = clauses(list_make1(column), "DROP INDEX ", append_name)};
-
-	kluster_progress_begin(shape->relid, "building an index");
-	alter_shards(shape, &step);
-}
-
-static void
-build_indexes(const KlusterTableShape *shape, const List *columns, bool of_digests)
-{
+	List *steps = NIL;
 	const ListCell *cell;
 
 	foreach(cell, columns)
 		if ((((const KlusterIndexColumn *) lfirst(cell))->kind == KLUSTER_DIGEST) == of_digests)
-			build_index(shape, lfirst(cell));
+			steps =
+				lappend(steps, copy_step((KlusterShapeStep){.now = clauses(list_make1(lfirst(cell)), "ADD ",
+																		   kluster_append_index_column_key),
+															.back = clauses(list_make1(lfirst(cell)),
+																			"DROP INDEX ", append_name),
+															.adds_key = true}));
+	return steps;
 }
 
 /* The terms of a row share their room, so the other columns have less of it now. */
@@ -96,21 +96,33 @@ with_other_terms(const KlusterTableShape *shape, const List *columns)
 
 /* Digests are indexed first, so that a duplicate is refused while its values are at hand. */
 static void
-add_columns(KlusterTableShape *shape, const List *columns)
+add_columns(const List *shapes, const List *added)
 {
-	KlusterShapeStep step = {.now = clauses(columns, "ADD COLUMN ", kluster_append_index_column),
-							 .back = clauses(columns, "DROP COLUMN ", append_name),
-							 .changes_row = true};
+	List *first = NIL;
+	List *last = NIL;
+	const ListCell *shape;
+	const ListCell *columns;
 
-	alter_shards(shape, &step);
-	build_indexes(shape, columns, true);
-	if (kluster_has_rows(shape))
+	forboth(shape, shapes, columns, added)
 	{
-		/* They would take the new contents for changes of the rows. */
-		kluster_refuse_shard_triggers(shape);
-		kluster_fill_index_columns(shape, with_other_terms(shape, columns));
+		KlusterShapeStep step = {.now = clauses(lfirst(columns), "ADD COLUMN ", kluster_append_index_column),
+								 .back = clauses(lfirst(columns), "DROP COLUMN ", append_name),
+								 .changes_row = true};
+
+		if (lfirst(columns) == NIL)
+			continue;
+		first = add_steps(first, lfirst(shape), lcons(copy_step(step), index_steps(lfirst(columns), true)));
+		last = add_steps(last, lfirst(shape), index_steps(lfirst(columns), false));
 	}
-	build_indexes(shape, columns, false);
+	kluster_do_steps(first);
+	forboth(shape, shapes, columns, added)
+		if (lfirst(columns) != NIL && kluster_has_rows(lfirst(shape)))
+		{
+			/* They would take the new contents for changes of the rows. */
+			kluster_refuse_shard_triggers(lfirst(shape));
+			kluster_fill_index_columns(lfirst(shape), with_other_terms(lfirst(shape), lfirst(columns)));
+		}
+	kluster_do_steps(last);
 }
 
 /*
@@ -141,45 +153,70 @@ prepare_rollback(KlusterWork *drop, const KlusterTableShape *shape, const List *
 }
 
 /* In several statements, because MySQL would rebuild the table for one that drops both indexes and columns. */
-static void
-drop_columns(const KlusterTableShape *shape, uint32 shard, const List *columns)
+static List *
+plan_drop(const KlusterTableShape *shape, uint32 shard, const List *columns)
 {
-	KlusterWork drop = {.shard = shard, .database = shape->database, .table = shape->table};
-	const ListCell *cell;
+	List *works = NIL;
 
-	foreach(cell, columns)
+	for (int i = 0; i <= list_length(columns); i++)
 	{
-		drop.put_off = clauses(list_make1(lfirst(cell)), "DROP INDEX ", append_name);
-		kluster_work_do(&drop);
+		KlusterWork *drop = palloc(sizeof(KlusterWork));
+
+		*drop = (KlusterWork){.shard = shard,
+							  .database = shape->database,
+							  .table = shape->table,
+							  .put_off =
+								  i < list_length(columns)
+									  ? clauses(list_make1(list_nth(columns, i)), "DROP INDEX ", append_name)
+									  : clauses(columns, "DROP COLUMN ", append_name)};
+		works = lappend(works, drop);
 	}
-	drop.put_off = clauses(columns, "DROP COLUMN ", append_name);
 	if (kluster_autocommit_before_ddl)
-		prepare_rollback(&drop, shape, columns);
-	kluster_work_do(&drop);
+		prepare_rollback(llast(works), shape, columns);
+	return works;
 }
 
 void
-kluster_change_index_columns(const KlusterTableShape *before, KlusterTableShape *after)
+kluster_change_index_columns(const List *befores, const List *afters)
 {
-	List *added = kluster_other_index_columns(after->index_columns, before->index_columns);
-	List *dropped = kluster_other_index_columns(before->index_columns, after->index_columns);
+	List *changed = NIL;
+	List *added = NIL; /* for each of these a list of columns */
+	List *dropped = NIL;
+	List *drops = NIL;
+	const ListCell *former;
+	const ListCell *shape;
 	const ListCell *cell;
 
-	if (added == NIL && dropped == NIL)
-		return;
-	LockRelationOid(after->relid, dropped != NIL ? AccessExclusiveLock : ShareLock);
-	foreach(cell, added == NIL ? NIL : kluster_tracked_acting())
-		LockRelationOid(lfirst_oid(cell), ShareLock);
-	kluster_spread_locks();
-	kluster_refuse_if_moving(before, after);
-	foreach(cell, kluster_shards_of(after))
+	forboth(former, befores, shape, afters)
 	{
-		kluster_free_for_ddl((uint32) lfirst_int(cell), after, after);
-		if (dropped != NIL)
-			drop_columns(after, (uint32) lfirst_int(cell), dropped);
+		const KlusterTableShape *before = lfirst(former);
+		KlusterTableShape *after = lfirst(shape);
+		List *more = kluster_other_index_columns(after->index_columns, before->index_columns);
+		List *fewer = kluster_other_index_columns(before->index_columns, after->index_columns);
+
+		if (more == NIL && fewer == NIL)
+			continue;
+		LockRelationOid(after->relid, fewer != NIL ? AccessExclusiveLock : ShareLock);
+		foreach(cell, more == NIL ? NIL : kluster_tracked_acting())
+			LockRelationOid(lfirst_oid(cell), ShareLock);
+		changed = lappend(changed, after);
+		added = lappend(added, more);
+		dropped = lappend(dropped, fewer);
 	}
-	if (added != NIL)
-		add_columns(after, added);
+	if (changed == NIL)
+		return;
+	kluster_spread_locks();
+	kluster_refuse_if_any_moving(befores, afters);
+	forboth(shape, changed, former, dropped)
+		foreach(cell, kluster_shards_of(lfirst(shape)))
+		{
+			kluster_free_for_ddl((uint32) lfirst_int(cell), lfirst(shape), lfirst(shape));
+			if (lfirst(former) != NIL)
+				drops =
+					list_concat(drops, plan_drop(lfirst(shape), (uint32) lfirst_int(cell), lfirst(former)));
+		}
+	kluster_work_do_all(drops, NULL);
+	add_columns(changed, added);
 }
 
 bool

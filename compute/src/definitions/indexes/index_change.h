@@ -11,8 +11,8 @@
 
 #include "table/table_shape.h"
 
-/* Call it when the shards have all other columns of `after`. */
-extern void kluster_change_index_columns(const KlusterTableShape *before, KlusterTableShape *after);
+/* For two lists of shapes. Call it when the shards have all other columns of the new ones. */
+extern void kluster_change_index_columns(const List *befores, const List *afters);
 
 /* Has the running statement given a table, or one of its partitions, a column that the shards do not have yet? */
 extern bool kluster_adds_index_columns(void);

@@ -17,6 +17,7 @@
 
 #include "base/relation_facts.h"
 #include "definitions/keys/ddl_exclusion.h"
+#include "definitions/keys/ddl_unique.h"
 #include "definitions/tables/ddl_rows.h"
 #include "definitions/tables/owner_query.h"
 
@@ -160,7 +161,11 @@ kluster_check_exclusion(Oid relid, Oid index_oid)
 		appendStringInfo(&search, " AND a.v%d %s b.v%d%s", i, kluster_operator_text(operators[i]), i,
 						 kluster_collation_text(index->rd_indcollation[i]));
 	appendStringInfoString(&search, " LIMIT 1");
-	if (kluster_finds_rows(relid, kluster_numbered_rows_text(index), search.data))
+	if (relation->rd_rel->relkind == RELKIND_PARTITIONED_TABLE
+			? kluster_find_in_partitions(relid,
+										 psprintf("%s%s", kluster_numbered_rows_text(index), search.data),
+										 ShareLock, NULL)
+			: kluster_finds_rows(relid, kluster_numbered_rows_text(index), search.data))
 		ereport(ERROR,
 				(errcode(ERRCODE_EXCLUSION_VIOLATION),
 				 errmsg("could not create exclusion constraint \"%s\"", RelationGetRelationName(index)),

@@ -27,6 +27,7 @@
 
 #include "base/compat.h"
 #include "constraints/reference.h"
+#include "definitions/distribution/partitions.h"
 #include "definitions/keys/ddl_foreign_key.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
@@ -82,7 +83,8 @@ check_partitioned(const Making *making)
 		return;
 	if (!making->with_partitions)
 		wrong = "cannot use ONLY for foreign key on partitioned table \"%s\" referencing relation \"%s\"";
-	else if (making->constraint->skip_validation && !making->constraint->initially_valid)
+	else if (making->constraint->skip_validation && !making->constraint->initially_valid &&
+			 !kluster_acts_as_ordinary(RelationGetRelid(making->relation)))
 		wrong = "cannot add NOT VALID foreign key on partitioned table \"%s\" referencing relation \"%s\"";
 	if (wrong != NULL)
 		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
@@ -431,7 +433,7 @@ stays_unchecked(const Constraint *constraint)
 		return false;
 	if (kluster_may_decide())
 		kluster_decide(decision);
-	return kluster_is_decided(decision);
+	return kluster_is_decided(decision) || kluster_loads_snapshot();
 }
 
 List *

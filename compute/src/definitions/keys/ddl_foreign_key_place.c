@@ -82,8 +82,8 @@ kluster_would_delay(Oid constraint)
 	const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(constraint);
 	char *decision = psprintf("no index for %s of %s", key->name, kluster_quoted_name(key->relid));
 
-	if (key->not_valid && !kluster_replaying() && lacks_index(key->relid, constraint) &&
-		kluster_is_large(kluster_read_place(key->relid)))
+	if (key->not_valid && !kluster_replaying() && kluster_is_sharded(key->relid) &&
+		lacks_index(key->relid, constraint) && kluster_is_large(kluster_read_place(key->relid)))
 		kluster_decide(decision);
 	return kluster_is_decided(decision);
 }

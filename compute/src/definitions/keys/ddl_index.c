@@ -46,7 +46,9 @@
 #include "base/elevation.h"
 #include "base/index_parts.h"
 #include "definitions/distribution/hash_key.h"
+#include "definitions/distribution/partitions.h"
 #include "definitions/keys/ddl_exclusion.h"
+#include "definitions/keys/ddl_foreign_key.h"
 #include "definitions/keys/ddl_index.h"
 #include "definitions/keys/ddl_unique.h"
 #include "definitions/keys/index_choice.h"
@@ -399,23 +401,6 @@ has_same_equality(Relation relation, int i, const IndexColumns *columns, int k)
 																			: BTEqualStrategyNumber);
 }
 
-/* The last table that was created with distribute_by. */
-static Oid expects_parts = InvalidOid;
-
-void
-kluster_expect_parts(Oid relid)
-{
-	expects_parts = relid;
-}
-
-/* A backup marks the parts only after their keys. */
-static bool
-may_have_global_keys(Oid relid)
-{
-	return kluster_has_hash_key(relid) && (relid == expects_parts || kluster_replaying() ||
-										   kluster_manages_parts() || kluster_is_distributed(relid));
-}
-
 /*
  * Otherwise a key must contain all columns of the partition key, as in PostgreSQL.
  */
@@ -426,9 +411,9 @@ check_partition_key(Relation relation, const IndexStmt *statement, const IndexCo
 
 	if (relation->rd_rel->relkind != RELKIND_PARTITIONED_TABLE)
 		return;
-	if (statement->excludeOpNames != NIL)
+	if (statement->excludeOpNames != NIL && !kluster_acts_as_ordinary(RelationGetRelid(relation)))
 		refuse(RelationGetRelationName(relation), "an exclusion constraint of a partitioned table");
-	if (!statement->unique || may_have_global_keys(RelationGetRelid(relation)))
+	if (!statement->unique || kluster_may_be_distributed(RelationGetRelid(relation)))
 		return;
 	key = RelationGetPartitionKey(relation);
 	for (int i = 0; i < key->partnatts; i++)
@@ -732,8 +717,6 @@ define(Oid relid, IndexStmt *statement, Oid parent_index, Oid parent_constraint)
 	kluster_choose_index_columns(index);
 	foreach(cell, partitions)
 		define_for_partition(lfirst_oid(cell), statement, index, constraint);
-	if (partitions != NIL && statement->unique)
-		kluster_note_global_key(index);
 	return index;
 }
 
@@ -750,6 +733,16 @@ check_skipped(Oid relid, const IndexStmt *statement)
 
 Oid
 kluster_define_index(Oid relid, IndexStmt *statement)
+{
+	Oid index = kluster_define_unchecked_index(relid, statement);
+
+	if (OidIsValid(index) && is_for_partitions(statement))
+		kluster_note_global_key(index);
+	return index;
+}
+
+Oid
+kluster_define_unchecked_index(Oid relid, IndexStmt *statement)
 {
 	Oid index;
 
@@ -893,7 +886,7 @@ kluster_inherit_indexes(Oid parent, Oid partition)
 			continue;
 		}
 		kluster_track_change(partition);
-		(void) define(partition, statement, lfirst_oid(cell), constraint);
+		kluster_note_global_key(define(partition, statement, lfirst_oid(cell), constraint));
 	}
 	relation_close(to, NoLock);
 	relation_close(from, NoLock);
@@ -935,4 +928,50 @@ kluster_show_indexes(List *hidden)
 {
 	CommandCounterIncrement();
 	set_live(hidden, true);
+}
+
+static bool
+excludes(Oid oid)
+{
+	HeapTuple row = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(oid));
+
+	return row != NULL && ((Form_pg_index) GETSTRUCT(row))->indisexclusion;
+}
+
+/* The definitions name the columns, whose numbers may differ. */
+static bool
+is_same_exclusion(Oid one, Oid other)
+{
+	Constraint *first = kluster_constraint_definition(get_index_constraint(one));
+	Constraint *second = kluster_constraint_definition(get_index_constraint(other));
+
+	first->conname = second->conname;
+	first->options = second->options;
+	return equal(first, second);
+}
+
+bool
+kluster_attach_exclusion(Oid parent, Oid child)
+{
+	Oid table = IndexGetRelation(parent, true);
+	Oid partition = IndexGetRelation(child, true);
+	List *partitions;
+	List *attached;
+	ListCell *cell;
+
+	if (!excludes(parent) || !excludes(child) || get_rel_relispartition(child) ||
+		!kluster_acts_as_ordinary(table))
+		return false;
+	partitions = find_inheritance_children(table, AccessExclusiveLock);
+	attached = find_inheritance_children(parent, NoLock);
+	foreach(cell, attached)
+		if (IndexGetRelation(lfirst_oid(cell), false) == partition)
+			return false;
+	if (!list_member_oid(partitions, partition) || !is_same_exclusion(parent, child))
+		return false;
+	adopt_index(partition, child, parent);
+	if (list_length(attached) + 1 == list_length(partitions) && !get_index_isvalid(parent))
+		index_set_state_flags(parent, INDEX_CREATE_SET_VALID);
+	CacheInvalidateRelcacheByRelid(table);
+	return true;
 }

@@ -19,8 +19,11 @@ extern bool kluster_has_own_indexes(Oid relid);
 /* Creates an index, or the index of a constraint, on a table and all its partitions. Returns the index. */
 extern Oid kluster_define_index(Oid relid, IndexStmt *statement);
 
-/* Lets a new table get global keys (table/global_key.h) before it has its parts. */
-extern void kluster_expect_parts(Oid relid);
+/* The same, but the rows of different partitions are not compared for a global key (ddl_unique.h). */
+extern Oid kluster_define_unchecked_index(Oid relid, IndexStmt *statement);
+
+/* ALTER INDEX ... ATTACH PARTITION for two exclusion constraints, which PostgreSQL compares only since 17. False for other indexes. */
+extern bool kluster_attach_exclusion(Oid parent, Oid child);
 
 /* Adds the indexes of its parent to a new partition. */
 extern void kluster_inherit_indexes(Oid parent, Oid partition);

@@ -6,9 +6,12 @@
 #include "access/genam.h"
 #include "access/stratnum.h"
 #include "access/table.h"
+#include "access/xact.h"
+#include "catalog/index.h"
 #include "catalog/pg_inherits.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
+#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
@@ -21,6 +24,8 @@
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/keys/ddl_unique.h"
 #include "definitions/log/ddl_applied.h"
+#include "definitions/log/ddl_decision.h"
+#include "definitions/rewrite/rewrite_online.h"
 #include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_rows.h"
 #include "definitions/tables/ddl_track.h"
@@ -70,8 +75,8 @@ duplicates_text(Relation index)
 }
 
 /* No shard can keep the writers of all partitions out. So their locks here must do, together with the end of undecided commits. */
-static bool
-find_in_partitions(Oid relid, const char *sql, TupleTableSlot *key)
+bool
+kluster_find_in_partitions(Oid relid, const char *sql, LOCKMODE mode, TupleTableSlot *key)
 {
 	List *shards = NIL;
 	ListCell *cell;
@@ -79,7 +84,7 @@ find_in_partitions(Oid relid, const char *sql, TupleTableSlot *key)
 	int context;
 	bool found;
 
-	foreach(cell, find_all_inheritors(relid, ShareLock, NULL))
+	foreach(cell, find_all_inheritors(relid, mode, NULL))
 	{
 		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_PARTITIONED_TABLE)
 			continue;
@@ -108,23 +113,23 @@ find_in_partitions(Oid relid, const char *sql, TupleTableSlot *key)
 }
 
 static bool
-find_duplicate(Relation table, Relation index, TupleTableSlot *key)
+find_duplicate(Relation table, Relation index, LOCKMODE mode, TupleTableSlot *key)
 {
 	const char *rows = kluster_numbered_rows_text(index);
 
 	if (table->rd_rel->relkind == RELKIND_PARTITIONED_TABLE)
-		return find_in_partitions(RelationGetRelid(table), psprintf("%s%s", rows, duplicates_text(index)),
-								  key);
+		return kluster_find_in_partitions(RelationGetRelid(table),
+										  psprintf("%s%s", rows, duplicates_text(index)), mode, key);
 	return kluster_find_row(RelationGetRelid(table), rows, duplicates_text(index), key);
 }
 
 static void
-check_rows(Relation index)
+check_rows(Relation index, LOCKMODE mode)
 {
 	Relation table = table_open(index->rd_index->indrelid, AccessShareLock);
 	TupleTableSlot *key = MakeSingleTupleTableSlot(kluster_index_row_type(table, index), &TTSOpsHeapTuple);
 
-	if (find_duplicate(table, index, key))
+	if (find_duplicate(table, index, mode, key))
 	{
 		slot_getallattrs(key);
 		kluster_raise_duplicated(table, index,
@@ -146,7 +151,10 @@ check_index(Oid oid)
 	LockRelationOid(kluster_table_of_index(oid), ShareLock);
 	kluster_spread_locks();
 	index = index_open(oid, AccessShareLock);
-	check_rows(index);
+	if (index->rd_index->indisexclusion)
+		kluster_check_exclusion(index->rd_index->indrelid, oid);
+	else
+		check_rows(index, ShareLock);
 	index_close(index, AccessShareLock);
 }
 
@@ -181,13 +189,42 @@ kluster_note_unique_index(Oid oid)
 		kluster_check_when_settled(check_index, oid);
 }
 
+/* The index and those below it whose tables have partitions, as far as they are global keys. */
+static List *
+global_keys_in(Oid top)
+{
+	List *keys = NIL;
+	ListCell *cell;
+
+	foreach(cell, find_all_inheritors(top, NoLock, NULL))
+	{
+		Oid global = find_inheritance_children(lfirst_oid(cell), NoLock) == NIL
+						 ? InvalidOid
+						 : kluster_global_index(lfirst_oid(cell));
+
+		if (OidIsValid(global))
+			keys = list_append_unique_oid(keys, global);
+	}
+	return keys;
+}
+
+static bool
+excludes(Oid oid)
+{
+	Relation index = index_open(oid, AccessShareLock);
+	bool does = index->rd_index->indisexclusion;
+
+	index_close(index, AccessShareLock);
+	return does;
+}
+
 void
 kluster_note_global_key(Oid index)
 {
-	Oid global = kluster_replaying() ? InvalidOid : kluster_global_index(index);
+	ListCell *cell;
 
-	if (OidIsValid(global))
-		kluster_check_when_settled(check_index, global);
+	foreach(cell, kluster_replaying() || excludes(index) ? NIL : global_keys_in(index))
+		kluster_check_when_settled(check_index, lfirst_oid(cell));
 }
 
 /* The manager attaches only partitions that it has copied from such a table. */
@@ -197,7 +234,80 @@ kluster_note_global_keys_of(Oid relid)
 	Relation table = table_open(relid, NoLock);
 	ListCell *cell;
 
-	foreach(cell, kluster_manages_parts() ? NIL : RelationGetIndexList(table))
-		kluster_note_global_key(lfirst_oid(cell));
+	foreach(cell, kluster_manages_parts() || kluster_replaying() ? NIL : RelationGetIndexList(table))
+		if (excludes(lfirst_oid(cell)))
+			kluster_check_when_settled(check_index, lfirst_oid(cell));
+		else
+			kluster_note_global_key(lfirst_oid(cell));
 	table_close(table, NoLock);
+}
+
+/* PostgreSQL's own function would leave the plans for the table as they are. */
+static void
+set_validity(Oid index, IndexStateFlagsAction action)
+{
+	index_set_state_flags(index, action);
+	CacheInvalidateRelcacheByRelid(IndexGetRelation(index, false));
+	CommandCounterIncrement();
+}
+
+/* Of the last CREATE INDEX CONCURRENTLY. */
+static Oid put_off_key = InvalidOid;
+
+/* Those who write after the commit know the key. */
+static void
+await_writers(Oid index)
+{
+	kluster_lock_without_queue(IndexGetRelation(index, false), ShareLock);
+	put_off_key = index;
+}
+
+void
+kluster_put_off_global_key(Oid index)
+{
+	if (!kluster_follows_new_rule("key is checked later", kluster_global_index(index) == index))
+	{
+		kluster_note_global_key(index);
+		return;
+	}
+	set_validity(index, INDEX_DROP_CLEAR_VALID);
+	if (!kluster_replaying())
+		kluster_check_when_settled(await_writers, index);
+}
+
+Oid
+kluster_take_put_off_key(void)
+{
+	Oid index = put_off_key;
+
+	put_off_key = InvalidOid;
+	return kluster_awaits_check(index) ? index : InvalidOid;
+}
+
+bool
+kluster_awaits_check(Oid index)
+{
+	Oid table = IndexGetRelation(index, true);
+
+	return kluster_is_distributed(table) && !get_index_isvalid(index) &&
+		   kluster_global_index(index) == index &&
+		   list_length(find_inheritance_children(index, NoLock)) ==
+			   list_length(find_inheritance_children(table, NoLock));
+}
+
+bool
+kluster_validate_global_key(Oid oid)
+{
+	if (!kluster_follows_new_rule("key is checked", kluster_awaits_check(oid)))
+		return false;
+	LockRelationOid(IndexGetRelation(oid, false), ShareUpdateExclusiveLock);
+	if (!kluster_replaying())
+	{
+		Relation index = index_open(oid, AccessShareLock);
+
+		check_rows(index, AccessShareLock);
+		index_close(index, NoLock);
+	}
+	set_validity(oid, INDEX_CREATE_SET_VALID);
+	return true;
 }

@@ -4,15 +4,35 @@
 #ifndef KLUSTER_DDL_UNIQUE_H
 #define KLUSTER_DDL_UNIQUE_H
 
+#include "executor/tuptable.h"
+#include "storage/lockdefs.h"
+
 #include "postgres.h"
 
 /* Call it for each index that has got its index columns. The check runs at the end of the statement. */
 extern void kluster_note_unique_index(Oid index);
 
-/* The same for an index of a partitioned table, if it is a global key (table/global_key.h) or belongs to one. */
+/* The same for a unique index of a partitioned table, if it or one below it is a global key (table/global_key.h) or belongs to one. */
 extern void kluster_note_global_key(Oid index);
 
 /* For all indexes of a table that has got a partition with rows. */
 extern void kluster_note_global_keys_of(Oid relid);
+
+/* Does a query over all partitions return a row? They are locked in `mode`. `row`: gets it; may be NULL. */
+extern bool kluster_find_in_partitions(Oid relid, const char *sql, LOCKMODE mode, TupleTableSlot *row);
+
+/*
+ * For CONCURRENTLY, in place of kluster_note_global_key(). As in PostgreSQL, a global key is first committed as an invalid index, which
+ * all writers check. REINDEX then compares the earlier rows while they go on, and makes it valid.
+ */
+extern void kluster_put_off_global_key(Oid index);
+
+/* The key that the statement has left invalid in this way; InvalidOid if there is none. */
+extern Oid kluster_take_put_off_key(void);
+
+extern bool kluster_awaits_check(Oid index);
+
+/* That part of REINDEX. False if the index awaits no check. */
+extern bool kluster_validate_global_key(Oid index);
 
 #endif

@@ -34,7 +34,7 @@ take_back_all(List *intents)
 		if (intent->committed || list_member_oid(failed, intent->shard))
 			continue;
 		if (kluster_end_statement(intent) && kluster_take_back(intent))
-			kluster_store_forget_intent(intent->id);
+			kluster_store_forget_intents(list_make1(intent));
 		else
 			failed = lappend_oid(failed, intent->shard);
 	}
@@ -55,7 +55,7 @@ finish_all(List *intents)
 		if (!intent->committed || !kluster_store_has_intent(intent->id))
 			continue;
 		if (kluster_finish(intent))
-			kluster_store_forget_intent(intent->id);
+			kluster_store_forget_intents(list_make1(intent));
 		else
 			failed = lappend_oid(failed, intent->shard);
 	}

@@ -3,12 +3,14 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "commands/dbcommands.h"
 #include "datatype/timestamp.h"
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
+#include "utils/timestamp.h"
 #include "utils/varlena.h"
 
 #include "base/caught.h"
@@ -30,6 +32,9 @@
 
 /* In seconds; compute nodes without a report for this time are not waited for. */
 #define SILENT_SECONDS 5
+
+/* For so long a statement relies on the versions of the other compute nodes. */
+#define VERSIONS_MILLISECONDS 200
 
 #define CLOSURE "kluster_closure"
 #define INTENTS "kluster_ddl_intents"
@@ -188,15 +193,28 @@ lock_name(void)
 	return psprintf("DDL %.40s", TextDatumGetCString(hash));
 }
 
+/* A statement asks again for each partition and each index. */
 bool
 kluster_store_has_nodes_before(int minor)
 {
-	return !has_versions() ||
-		   kluster_metadata_number(psprintf(
-			   "SELECT COUNT(*) FROM %s WHERE cluster_id = %u AND comp_id <> %u"
-			   " AND CAST(SUBSTRING_INDEX(COALESCE(extension_version, '1.0'), '.', -1) AS UNSIGNED) < %d",
-			   kluster_metadata_table(PROGRESS), kluster_topology()->cluster_id, kluster_topology()->comp_id,
-			   minor)) > 0;
+	static TimestampTz statement = 0;
+	static TimestampTz asked = 0;
+	static uint64 lowest = 0;
+
+	if (!has_versions())
+		return true;
+	if (MyProcPort == NULL || statement != GetCurrentStatementStartTimestamp() ||
+		TimestampDifferenceExceeds(asked, GetCurrentTimestamp(), VERSIONS_MILLISECONDS))
+	{
+		lowest = kluster_metadata_number(psprintf(
+			"SELECT COALESCE(MIN(CAST(SUBSTRING_INDEX(COALESCE(extension_version, '1.0'), '.', -1) AS UNSIGNED)), %d)"
+			" FROM %s WHERE cluster_id = %u AND comp_id <> %u",
+			PG_INT32_MAX, kluster_metadata_table(PROGRESS), kluster_topology()->cluster_id,
+			kluster_topology()->comp_id));
+		statement = GetCurrentStatementStartTimestamp();
+		asked = GetCurrentTimestamp();
+	}
+	return lowest < (uint64) minor;
 }
 
 bool
@@ -285,27 +303,52 @@ kluster_store_newest(void)
 	return kluster_metadata_number(psprintf("SELECT COALESCE(MAX(id), 0) FROM %s", kluster_ddl_log_table()));
 }
 
-uint64
-kluster_store_intent(const KlusterIntent *intent, bool needs_lock)
+bool
+kluster_store_new_intents(const List *intents, bool needs_lock)
 {
 	const KlusterTopology *topology = kluster_topology();
-	KlusterConnection *connection = kluster_metadata_connection();
+	uint64 token = ((const KlusterIntent *) linitial(intents))->token;
+	char *whose = psprintf("cluster_id = %u AND token = " UINT64_FORMAT, topology->cluster_id, token);
 	char *source = needs_lock ? psprintf("FROM DUAL WHERE IS_USED_LOCK(%s) = CONNECTION_ID()",
 										 kluster_literal(lock_name()))
-							  : kluster_while_locker_lives(intent->token);
+							  : kluster_while_locker_lives(token);
+	KlusterConnection *connection;
+	StringInfoData sql;
+	const ListCell *cell;
+	const ListCell *id;
+	List *ids;
 	uint64 inserted;
 
-	kluster_execute(
-		connection,
-		psprintf(
-			"INSERT INTO %s (cluster_id, comp_id, token, shard_id, take_back, guard_database, guard_table, mark, at_commit)"
-			" SELECT %u, %u, " UINT64_FORMAT ", %u, %s, %s, %s, %s, %s %s",
-			kluster_metadata_table(INTENTS), topology->cluster_id, topology->comp_id, intent->token,
-			intent->shard, kluster_literal(intent->undo), kluster_literal(intent->guard_database),
-			kluster_literal(intent->guard_table), kluster_literal(intent->mark),
-			kluster_literal(intent->at_commit), source),
-		&inserted);
-	return inserted == 0 ? 0 : kluster_number_of(kluster_value(connection, "SELECT LAST_INSERT_ID()"));
+	initStringInfo(&sql);
+	appendStringInfo(
+		&sql,
+		"INSERT INTO %s (cluster_id, comp_id, token, shard_id, take_back, guard_database, guard_table, mark, at_commit)"
+		" SELECT %u, %u, " UINT64_FORMAT ", s, u, d, t, m, c FROM (SELECT 1 %s) AS alive, (",
+		kluster_metadata_table(INTENTS), topology->cluster_id, topology->comp_id, token, source);
+	foreach(cell, intents)
+	{
+		const KlusterIntent *intent = lfirst(cell);
+
+		appendStringInfo(&sql, "%sSELECT %d n, %u s, %s u, %s d, %s t, %s m, %s c",
+						 foreach_current_index(cell) == 0 ? "" : " UNION ALL ", foreach_current_index(cell),
+						 intent->shard, kluster_literal(intent->undo),
+						 kluster_literal(intent->guard_database), kluster_literal(intent->guard_table),
+						 kluster_literal(intent->mark), kluster_literal(intent->at_commit));
+	}
+	appendStringInfoString(&sql, ") AS new ORDER BY n");
+	connection = kluster_metadata_connection();
+	kluster_execute(connection, sql.data, &inserted);
+	if (inserted == 0)
+		return false;
+	/* Other sessions may have got ids in between. */
+	ids = kluster_rows(connection,
+					   list_length(intents) == 1
+						   ? "SELECT LAST_INSERT_ID()"
+						   : psprintf("SELECT id FROM %s WHERE %s AND id >= LAST_INSERT_ID() ORDER BY id",
+									  kluster_metadata_table(INTENTS), whose));
+	forboth(cell, intents, id, ids)
+		((KlusterIntent *) lfirst(cell))->id = kluster_number_of(((char **) lfirst(id))[0]);
+	return list_length(ids) == list_length(intents);
 }
 
 int
@@ -340,10 +383,18 @@ kluster_store_has_left_work(uint32 shard)
 }
 
 void
-kluster_store_forget_intent(uint64 id)
+kluster_store_forget_intents(const List *intents)
 {
-	(void) kluster_metadata_execute(
-		psprintf("DELETE FROM %s WHERE id = " UINT64_FORMAT, kluster_metadata_table(INTENTS), id));
+	StringInfoData ids;
+	const ListCell *cell;
+
+	initStringInfo(&ids);
+	foreach(cell, intents)
+		appendStringInfo(&ids, "%s" UINT64_FORMAT, ids.len == 0 ? "" : ", ",
+						 ((const KlusterIntent *) lfirst(cell))->id);
+	if (intents != NIL)
+		(void) kluster_metadata_execute(
+			psprintf("DELETE FROM %s WHERE id IN (%s)", kluster_metadata_table(INTENTS), ids.data));
 }
 
 static char *

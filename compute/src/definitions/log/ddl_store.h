@@ -63,14 +63,14 @@ typedef struct KlusterIntent
 } KlusterIntent;
 
 /*
- * Stores an intent and returns its id. With `needs_lock`, returns 0 if this session does not hold the definitions lock; without it, if
+ * Stores KlusterIntents of one transaction, and sets their ids. With `needs_lock`, returns false if this session does not hold the definitions lock; without it, if
  * the transaction was abandoned.
  */
-extern uint64 kluster_store_intent(const KlusterIntent *intent, bool needs_lock);
+extern bool kluster_store_new_intents(const List *intents, bool needs_lock);
 extern int kluster_store_count_intents(uint64 token);
 /* Returns a statement for kluster_store_append() that changes the deferred work of an intent. */
 extern char *kluster_store_put_off_text(uint64 id, const char *at_commit);
-extern void kluster_store_forget_intent(uint64 id);
+extern void kluster_store_forget_intents(const List *intents);
 extern bool kluster_store_has_intent(uint64 id);
 
 /* Has a transaction without locks deferred work there? Names with its token do not count, because nobody else uses them. */

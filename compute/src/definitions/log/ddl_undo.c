@@ -186,3 +186,46 @@ kluster_finish(const KlusterIntent *intent)
 {
 	return intent->at_commit == NULL || attempt(intent, intent->at_commit, false);
 }
+
+/* What goes wrong here goes wrong again in kluster_finish(), which reports it. */
+static void
+try_scripts(const List *scripts)
+{
+	uint32 held = InterruptHoldoffCount;
+	MemoryContext caller = CurrentMemoryContext;
+
+	PG_TRY();
+	{
+		kluster_try_scripts(scripts, KLUSTER_SCRIPT_CLEANUP | KLUSTER_SCRIPT_UNCHECKED);
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(caller);
+		kluster_dismiss_error(held);
+	}
+	PG_END_TRY();
+}
+
+List *
+kluster_finish_together(const List *intents)
+{
+	List *scripts = NIL;
+	List *finished = NIL;
+	const ListCell *cell;
+	const ListCell *script;
+
+	foreach(cell, intents)
+	{
+		const KlusterIntent *intent = lfirst(cell);
+		KlusterScript *own = palloc(sizeof(KlusterScript));
+
+		*own = (KlusterScript){intent->shard, intent->at_commit};
+		scripts = lappend(scripts, own);
+	}
+	if (list_length(scripts) > 1)
+		try_scripts(scripts);
+	forboth(cell, intents, script, scripts)
+		if (((KlusterScript *) lfirst(script))->state == KLUSTER_SCRIPT_DONE)
+			finished = lappend(finished, lfirst(cell));
+	return finished;
+}

@@ -32,4 +32,7 @@ extern bool kluster_take_back(const KlusterIntent *intent);
  */
 extern bool kluster_finish(const KlusterIntent *intent);
 
+/* Tries the same for several KlusterIntents, on all shards at once. Returns those that are finished. */
+extern List *kluster_finish_together(const List *intents);
+
 #endif

@@ -209,7 +209,6 @@ take_back_steps(bool only_cancelled)
 {
 	List *stuck = NIL;
 	List *undone = NIL;
-	ListCell *cell;
 
 	for (int i = list_length(work.steps) - 1; i >= 0; i--)
 	{
@@ -222,13 +221,12 @@ take_back_steps(bool only_cancelled)
 			stuck = lappend_int(stuck, (int) step->intent.shard);
 			continue;
 		}
-		undone = lappend(undone, step);
+		undone = lappend(undone, &step->intent);
 		work.steps = list_delete_nth_cell(work.steps, i);
 	}
 	/* The shards come first, because they do not need the metadata server. */
 	work.is_clean = work.steps == NIL;
-	foreach(cell, undone)
-		kluster_store_forget_intent(((KlusterStep *) lfirst(cell))->intent.id);
+	kluster_store_forget_intents(undone);
 	return stuck == NIL;
 }
 
@@ -267,14 +265,12 @@ kluster_work_steps(void)
 }
 
 static void
-attempt_intent(void *argument)
+attempt_intents(void *intents)
 {
-	KlusterStep *step = argument;
 
 	if (work.is_exclusive)
 		(void) kluster_right_keep(list_length(work.steps));
-	step->intent.id = kluster_store_intent(&step->intent, work.is_exclusive);
-	if (step->intent.id != 0)
+	if (kluster_store_new_intents(intents, work.is_exclusive))
 		return;
 	if (!work.is_exclusive)
 		kluster_fail_abandoned();
@@ -284,30 +280,106 @@ attempt_intent(void *argument)
 }
 
 static void
-remember_step(const KlusterWork *done)
+remember_steps(const List *works)
 {
 	MemoryContext caller = MemoryContextSwitchTo(work.context);
-	KlusterStep *step = kluster_make_step(done, work.token);
+	List *steps = NIL;
+	List *intents = NIL;
+	const ListCell *cell;
 
-	kluster_insist(attempt_intent, step);
-	work.steps = lappend(work.steps, step);
+	foreach(cell, works)
+	{
+		const KlusterWork *todo = lfirst(cell);
+
+		if (todo->undo == NULL && todo->put_off == NULL && todo->at_commit == NULL)
+			continue;
+		steps = lappend(steps, kluster_make_step(todo, work.token));
+		intents = lappend(intents, &((KlusterStep *) llast(steps))->intent);
+	}
 	MemoryContextSwitchTo(caller);
+	if (intents != NIL)
+		kluster_insist(attempt_intents, intents);
+	MemoryContextSwitchTo(work.context);
+	work.steps = list_concat(work.steps, steps);
+	MemoryContextSwitchTo(caller);
+}
+
+static void
+admit(const List *works)
+{
+	List *shards = NIL;
+	const ListCell *cell;
+
+	kluster_work_begin();
+	foreach(cell, works)
+	{
+		const KlusterWork *todo = lfirst(cell);
+
+		refuse_blocked(todo->shard);
+		if (todo->sql != NULL && !work.is_exclusive)
+			shards = list_append_unique_oid(shards, todo->shard);
+	}
+	kluster_spread_locks();
+	foreach(cell, shards)
+		kluster_require_nothing_left(lfirst_oid(cell));
+}
+
+static void
+run_works(const List *works, const KlusterWork *volatile *running)
+{
+	List *scripts = NIL;
+	const ListCell *cell;
+	const ListCell *todo;
+
+	foreach(todo, works)
+	{
+		const KlusterWork *own = lfirst(todo);
+		KlusterScript *script = palloc(sizeof(KlusterScript));
+
+		*script = (KlusterScript){own->shard, own->sql,
+								  own->sql == NULL ? KLUSTER_SCRIPT_DONE : KLUSTER_SCRIPT_NEW};
+		scripts = lappend(scripts, script);
+	}
+	for (bool goes_on = true; goes_on;)
+	{
+		goes_on = false;
+		if (list_length(works) > 1)
+			kluster_try_scripts(scripts, 0);
+		forboth(cell, scripts, todo, works)
+		{
+			KlusterScript *script = lfirst(cell);
+
+			if (script->state == KLUSTER_SCRIPT_NEW && list_length(works) > 1)
+				goes_on = true;
+			else if (script->state != KLUSTER_SCRIPT_DONE)
+			{
+				*running = lfirst(todo);
+				kluster_run_script(script->shard, script->text, 0);
+				*running = NULL;
+				script->state = KLUSTER_SCRIPT_DONE;
+			}
+		}
+	}
+}
+
+void
+kluster_work_do_all(const List *works, const KlusterWork *volatile *running)
+{
+	const KlusterWork *unused;
+
+	if (works == NIL)
+		return;
+	admit(works);
+	remember_steps(works);
+	kluster_fault("ddl_intent");
+	run_works(works, running != NULL ? running : &unused);
+	kluster_fault("ddl_shard");
 }
 
 void
 kluster_work_do(const KlusterWork *todo)
 {
-	kluster_work_begin();
-	refuse_blocked(todo->shard);
-	kluster_spread_locks();
-	if (todo->sql != NULL && !work.is_exclusive)
-		kluster_require_nothing_left(todo->shard);
-	if (todo->undo != NULL || todo->put_off != NULL || todo->at_commit != NULL)
-		remember_step(todo);
-	kluster_fault("ddl_intent");
-	if (todo->sql != NULL)
-		kluster_run_script(todo->shard, todo->sql, 0);
-	kluster_fault("ddl_shard");
+	kluster_work_do_all(list_make1(unconstify(KlusterWork *, todo)), NULL);
 }
 
 bool
@@ -632,15 +704,22 @@ can_wait(const KlusterStep *step)
 static void
 finish_steps(bool late)
 {
+	List *due = NIL;
+	List *finished;
 	ListCell *cell;
 
 	foreach(cell, work.steps)
 	{
 		KlusterStep *step = lfirst(cell);
 
-		if (step->intent.at_commit != NULL && can_wait(step) == late && kluster_finish(&step->intent))
-			kluster_store_forget_intent(step->intent.id);
+		if (step->intent.at_commit != NULL && can_wait(step) == late)
+			due = lappend(due, &step->intent);
 	}
+	finished = kluster_finish_together(due);
+	kluster_store_forget_intents(finished);
+	foreach(cell, list_difference_ptr(due, finished))
+		if (kluster_finish(lfirst(cell)))
+			kluster_store_forget_intents(list_make1(lfirst(cell)));
 }
 
 static void

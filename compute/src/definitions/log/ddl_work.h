@@ -101,6 +101,12 @@ typedef struct KlusterWork
 
 extern void kluster_work_do(const KlusterWork *work);
 
+/*
+ * The same for several KlusterWorks, with one write of their intents, and on all shards at once (kluster_try_scripts()). `running`: may be
+ * NULL; after an error it points to the work that has raised it, or is unchanged.
+ */
+extern void kluster_work_do_all(const List *works, const KlusterWork *volatile *running);
+
 /* The steps so far, as KlusterStep (ddl_step.h). */
 extern List *kluster_work_steps(void);
 

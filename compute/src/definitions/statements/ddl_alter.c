@@ -22,6 +22,8 @@
 #include "commands/comment.h"
 #include "commands/defrem.h"
 #include "commands/tablecmds.h"
+#include "definitions/alter/whole_alter.h"
+#include "definitions/distribution/part_triggers.h"
 #include "definitions/keys/ddl_foreign_key_switch.h"
 #include "nodes/makefuncs.h"
 #include "optimizer/optimizer.h"
@@ -79,6 +81,7 @@ typedef struct Key
 	bool is_clustered; /* as the index that it replaces */
 	bool is_identity;  /* the same for REPLICA IDENTITY */
 	bool is_former;	   /* it replaces an index */
+	bool is_promoted;  /* ... by USING INDEX */
 	char *constraint_comment; /* on the constraint that it replaces; NULL: none */
 } Key;
 
@@ -93,7 +96,10 @@ typedef struct Alteration
 	List *aside;		   /* foreign keys of columns that get another type */
 	Oid attached;		   /* a table that becomes a partition */
 	List *hidden;		   /* indexes, ... */
-	List *hidden_keys;	   /* ... and foreign keys */
+	List *hidden_keys;	   /* ... foreign keys ... */
+	List *hidden_triggers; /* ... and triggers */
+	List *identities;	   /* the commands that complete new columns */
+	bool retypes;
 	List *known;		   /* of the rows, before the statement */
 	List *added;		   /* of String: the names of new columns */
 	bool hides_kind;	   /* while types change (new_types.h) */
@@ -167,7 +173,7 @@ index_for(const Constraint *constraint, const char *column)
 }
 
 static void
-check_constraint(Oid relid, const Constraint *constraint)
+check_constraint(Oid relid, Constraint *constraint)
 {
 	const char *unsupported = kluster_unsupported_demand(constraint);
 
@@ -179,8 +185,10 @@ check_constraint(Oid relid, const Constraint *constraint)
 						errmsg("a column appears twice in a key of table \"%s\"", get_rel_name(relid))));
 	if (unsupported != NULL)
 		refuse(relid, unsupported);
-	if (constraint->contype == CONSTR_EXCLUSION && get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE)
+	if (constraint->contype == CONSTR_EXCLUSION && get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE &&
+		!kluster_acts_as_ordinary(relid))
 		refuse(relid, "exclusion constraints are not supported on partitioned tables");
+	kluster_let_parts_inherit(relid, constraint);
 }
 
 /* Equal keys in the definition of a column become one. Its keys begin at position `first`. */
@@ -239,12 +247,16 @@ prepare_column(Alteration *alteration, const AlterTableCmd *command)
 {
 	ColumnDef *column = castNode(ColumnDef, command->def);
 	String *name = makeString(column->colname);
+	AlterTableCmd *identity;
 
 	if (command->missing_ok && (get_attnum(alteration->relid, column->colname) != InvalidAttrNumber ||
 								(list_member(alteration->added, name) && kluster_follows_postgres())))
 		return;
 	alteration->added = lappend(alteration->added, name);
 	take_column_keys(alteration, column);
+	identity = kluster_take_identity(alteration->relid, column);
+	if (identity != NULL)
+		alteration->identities = lappend(alteration->identities, identity);
 }
 
 static bool
@@ -497,6 +509,7 @@ prepare_type_change(Alteration *alteration, Oid relid, const AlterTableCmd *comm
 	ListCell *cell;
 
 	KLUSTER_ASSERT(castNode(ColumnDef, command->def)->raw_default == NULL);
+	alteration->retypes = true;
 	foreach(cell, tables)
 		alteration->aside =
 			list_concat(alteration->aside, kluster_set_foreign_keys_aside(lfirst_oid(cell), command->name));
@@ -536,6 +549,9 @@ check_usable(Relation relation, Relation index)
 	if (OidIsValid(get_index_constraint(RelationGetRelid(index))))
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("index \"%s\" is already associated with a constraint", name)));
+	if (!index->rd_index->indisvalid)
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("index \"%s\" is not valid", name)));
 	if (!index->rd_index->indisunique || !kluster_is_plain_index(index))
 		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
 						errmsg("\"%s\" is not a unique index on columns and for all rows", name),
@@ -584,7 +600,7 @@ add_key_from_index(Alteration *alteration, const Constraint *constraint)
 	if (!OidIsValid(found))
 		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_OBJECT),
 						errmsg("index \"%s\" does not exist", constraint->indexname)));
-	if (relation->rd_rel->relkind == RELKIND_PARTITIONED_TABLE)
+	if (relation->rd_rel->relkind == RELKIND_PARTITIONED_TABLE && !kluster_acts_as_ordinary(relid))
 		refuse(relid, "ADD CONSTRAINT USING INDEX is not supported on partitioned tables");
 	index = index_open(found, AccessExclusiveLock);
 	check_usable(relation, index);
@@ -596,6 +612,7 @@ add_key_from_index(Alteration *alteration, const Constraint *constraint)
 	key = (kluster_follows_postgres() ? add_again(alteration, relation, index)
 									  : add_key(alteration, relid, take_index(relation, index)))
 			  ->index;
+	((Key *) llast(alteration->keys))->is_promoted = true;
 	relation_close(relation, NoLock);
 	CommandCounterIncrement();
 	key->isconstraint = true;
@@ -618,7 +635,7 @@ mark_clustered(Oid relid, const char *name)
 						errmsg("index \"%s\" for table \"%s\" does not exist", name, get_rel_name(relid))));
 	if (name != NULL && !kluster_replaying())
 		check_index_is_clusterable(relation, index, AccessShareLock);
-	mark_index_clustered(relation, index, false);
+	kluster_mark_clustered(relation, index);
 	relation_close(relation, NoLock);
 	CommandCounterIncrement();
 }
@@ -634,6 +651,7 @@ attach(Alteration *alteration, const AlterTableCmd *command)
 	kluster_track_change_of_all(alteration->attached, AccessExclusiveLock);
 	alteration->hidden = kluster_hide_indexes(alteration->relid);
 	alteration->hidden_keys = kluster_hide_foreign_keys(alteration->relid);
+	alteration->hidden_triggers = kluster_hide_triggers(alteration->relid);
 }
 
 /* PostgreSQL would look for the triggers of the inherited foreign keys, which sharded tables do not have. */
@@ -718,10 +736,15 @@ prepare_command(Alteration *alteration, AlterTableCmd *command)
 				   !kluster_keep_definition(alteration->relid, command);
 		case AT_ClusterOn:
 		case AT_DropCluster:
-			if (get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE)
+			if (get_rel_relkind(alteration->relid) != RELKIND_FOREIGN_TABLE &&
+				!kluster_acts_as_ordinary(alteration->relid))
 				return command->subtype == AT_ClusterOn || !kluster_covers_parts(alteration->relid);
 			mark_clustered(alteration->relid, command->name);
 			return false;
+		case AT_SetAccessMethod:
+			return (command->name != NULL && strcmp(command->name, "heap") != 0) ||
+				   !(kluster_is_sharded(alteration->relid) ? kluster_follows_postgres()
+														   : kluster_acts_as_ordinary(alteration->relid));
 		case AT_EnableTrigAll:
 		case AT_DisableTrigAll:
 			kluster_switch_key_triggers(alteration->relid, alteration->name == NULL || alteration->name->inh,
@@ -742,9 +765,13 @@ execute_commands(Alteration *alteration, AlterTableStmt *statement)
 	foreach(cell, statement->cmds)
 		if (!prepare_command(alteration, lfirst_node(AlterTableCmd, cell)))
 			statement->cmds = foreach_delete_current(statement->cmds, cell);
+	/* PostgreSQL adds the columns first in any case. */
+	statement->cmds = list_concat(statement->cmds, alteration->identities);
+	alteration->identities = NIL;
 	if (statement->cmds != NIL)
 		alteration->execute((Node *) statement);
 	CommandCounterIncrement();
+	kluster_validate_in_parts(alteration->relid, statement->cmds);
 }
 
 static void
@@ -823,6 +850,7 @@ finish(Alteration *alteration)
 	{
 		kluster_show_indexes(alteration->hidden);
 		kluster_show_foreign_keys(alteration->hidden_keys);
+		kluster_inherit_triggers(alteration->hidden_triggers, alteration->attached);
 		if (is_logged_attachment())
 		{
 			kluster_place_attached(alteration->attached);
@@ -846,7 +874,9 @@ finish(Alteration *alteration)
 
 		key->index->relation = key->relid == alteration->relid ? alteration->name : NULL;
 		kluster_free_index_name(key->relid, key->index->idxname);
-		index = kluster_define_index(key->relid, key->index);
+		index = key->is_promoted && !alteration->retypes
+					? kluster_define_unchecked_index(key->relid, key->index)
+					: kluster_define_index(key->relid, key->index);
 		key->exclusion = excludes ? index : InvalidOid;
 		if (key->is_clustered)
 			mark_clustered(key->relid, get_rel_name(index));

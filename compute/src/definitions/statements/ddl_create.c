@@ -22,8 +22,12 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/assertion.h"
 #include "base/compat.h"
+#include "definitions/distribution/conversion.h"
 #include "definitions/distribution/hash_key.h"
+#include "definitions/distribution/part_triggers.h"
+#include "definitions/distribution/partitions.h"
 #include "definitions/distribution/request.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
@@ -280,16 +284,33 @@ add_checks(Oid relid, List *checks)
 }
 
 static void
+let_parts_inherit(const CreateStmt *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, statement->tableElts)
+		if (IsA(lfirst(cell), Constraint) && lfirst_node(Constraint, cell)->is_no_inherit &&
+			kluster_follows_new_rule(KLUSTER_AS_ORDINARY, true))
+		{
+			lfirst_node(Constraint, cell)->is_no_inherit = false;
+			kluster_report_inherited_constraint(statement->relation->relname);
+		}
+}
+
+static void
 create_relation(Creation *creation, CreateStmt *statement)
 {
 	List *hidden = OidIsValid(creation->parent) ? kluster_hide_indexes(creation->parent) : NIL;
 	List *hidden_keys = OidIsValid(creation->parent) ? kluster_hide_foreign_keys(creation->parent) : NIL;
+	List *triggers = OidIsValid(creation->parent) ? kluster_hide_triggers(creation->parent) : NIL;
 	List *checks = take_checks(statement, hidden != NIL || hidden_keys != NIL);
 
 	if (creation->distribution != NULL)
 		kluster_check_new_key_columns(statement, creation->distribution->columns);
 	creation->name = statement->relation;
 	statement->tableElts = settled_elements(statement);
+	if (creation->distribution != NULL)
+		let_parts_inherit(statement);
 	statement->constraints = NIL;
 	statement->if_not_exists = false;
 	/* PostgreSQL 18 creates no unlogged partitioned table. The next statement of the snapshot corrects this. */
@@ -324,6 +345,7 @@ create_relation(Creation *creation, CreateStmt *statement)
 	kluster_track_creation(creation->relid);
 	if (!OidIsValid(creation->parent))
 		return;
+	kluster_inherit_triggers(triggers, creation->relid);
 	kluster_inherit_indexes(creation->parent, creation->relid);
 	(void) kluster_inherit_foreign_keys(creation->parent, creation->relid);
 	if (checks != NIL)
@@ -392,6 +414,21 @@ expand_like(RangeVar *table, const TableLikeClause *like)
 	return parts;
 }
 
+/* PostgreSQL would refuse the exclusion constraints of a distributed table if it saw its key. */
+static List *
+analyse(const Creation *creation, CreateStmt *statement, const char *source)
+{
+	PartitionSpec *key = statement->partspec;
+	List *parts;
+
+	if (creation->distribution != NULL && (statement->inhRelations == NIL || statement->partbound != NULL))
+		statement->partspec = NULL;
+	parts = transformCreateStmt(statement, source);
+	statement->partspec = key;
+	KLUSTER_ASSERT(parts == NIL || list_member_ptr(parts, statement));
+	return parts;
+}
+
 bool
 kluster_skips_existing(const CreateStmt *statement)
 {
@@ -431,7 +468,7 @@ kluster_create_table(CreateStmt *statement, const char *source, uint32 beside, K
 		creation.partition_shard = named;
 	else
 		creation.shard = named != NULL ? named : choose_shard(&creation, statement);
-	parts = transformCreateStmt(statement, source);
+	parts = analyse(&creation, statement, source);
 	while (parts != NIL)
 	{
 		Node *part = linitial(parts);

@@ -11,6 +11,7 @@
 #include "catalog/pg_class.h"
 #include "catalog/pg_namespace.h"
 #include "commands/tablecmds.h"
+#include "commands/trigger.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "storage/lmgr.h"
@@ -25,6 +26,7 @@
 #include "definitions/alter/ddl_domain.h"
 #include "definitions/alter/ddl_row_type.h"
 #include "definitions/distribution/dumped_index.h"
+#include "definitions/distribution/part_triggers.h"
 #include "definitions/distribution/partitions.h"
 #include "definitions/distribution/protection.h"
 #include "definitions/distribution/request.h"
@@ -34,6 +36,7 @@
 #include "definitions/indexes/reindex.h"
 #include "definitions/indexes/stamp_upgrade.h"
 #include "definitions/keys/ddl_index.h"
+#include "definitions/keys/ddl_unique.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_work.h"
@@ -168,7 +171,14 @@ define_sharded_index(Oid relid, Node *statement)
 	kluster_name_whole_table(relid, castNode(IndexStmt, statement)->relation, true);
 	if (is_own(relid) && !castNode(IndexStmt, statement)->if_not_exists)
 		kluster_free_index_name(relid, castNode(IndexStmt, statement)->idxname);
-	kluster_defining.defined = kluster_define_index(relid, castNode(IndexStmt, statement));
+	if (castNode(IndexStmt, statement)->concurrent && kluster_is_distributed(relid))
+	{
+		kluster_defining.defined = kluster_define_unchecked_index(relid, castNode(IndexStmt, statement));
+		if (OidIsValid(kluster_defining.defined))
+			kluster_put_off_global_key(kluster_defining.defined);
+	}
+	else
+		kluster_defining.defined = kluster_define_index(relid, castNode(IndexStmt, statement));
 	if (kluster_is_online())
 		kluster_rewrite_tables(known);
 	else if (castNode(IndexStmt, statement)->concurrent && kluster_adds_index_columns())
@@ -188,7 +198,7 @@ renew_indexes(const KlusterCall *call, Node *statement)
 	require_unused(relid, "REINDEX");
 	if (kluster_asks_for_stamps(castNode(ReindexStmt, statement)))
 		kluster_upgrade_stamps(relid);
-	else
+	else if (!kluster_validate_global_key(kluster_named_relation(castNode(ReindexStmt, statement)->relation)))
 		kluster_alter_online(relid, statement, call->context == PROCESS_UTILITY_TOPLEVEL,
 							 kluster_renew_indexes);
 }
@@ -331,6 +341,14 @@ alter_with_rows(const KlusterCall *call, Oid relid, AlterTableStmt *statement)
 	PG_END_TRY();
 }
 
+static bool
+attaches_exclusion(Oid index, const AlterTableCmd *command)
+{
+	return command->subtype == AT_AttachPartition &&
+		   kluster_attach_exclusion(index,
+									kluster_named_relation(castNode(PartitionCmd, command->def)->name));
+}
+
 static void
 alter_table(const KlusterCall *call, AlterTableStmt *statement)
 {
@@ -348,6 +366,9 @@ alter_table(const KlusterCall *call, AlterTableStmt *statement)
 	if (statement->objtype == OBJECT_INDEX && is_own(relid))
 		kluster_make_way_for_index(relid, linitial(statement->cmds));
 
+	if (statement->objtype == OBJECT_INDEX && is_own(relid) &&
+		attaches_exclusion(relid, linitial(statement->cmds)))
+		return;
 	if (statement->objtype == OBJECT_TYPE && is_own(relid))
 		foreach(cell, kluster_track_tables_of_type(relid, (const Node *) statement))
 			if (kluster_has_own_indexes(lfirst_oid(cell)))
@@ -432,6 +453,7 @@ static void
 pass_on_as_ordinary(const KlusterCall *call, Oid relid, LOCKMODE lock)
 {
 	Relation relation = table_open(relid, lock);
+	char kind = relation->rd_rel->relkind;
 
 	relation->rd_rel->relkind = RELKIND_RELATION;
 	PG_TRY();
@@ -440,7 +462,7 @@ pass_on_as_ordinary(const KlusterCall *call, Oid relid, LOCKMODE lock)
 	}
 	PG_FINALLY();
 	{
-		relation->rd_rel->relkind = RELKIND_FOREIGN_TABLE;
+		relation->rd_rel->relkind = kind;
 	}
 	PG_END_TRY();
 	table_close(relation, NoLock);
@@ -477,14 +499,16 @@ create_trigger(const KlusterCall *call, const CreateTrigStmt *statement)
 {
 	Oid relid = kluster_named_relation(statement->relation);
 
+	bool is_copied = kluster_needs_own_copies(statement) && kluster_acts_as_ordinary(relid);
+
 	/* PostgreSQL would refuse each partition that is added later. Earlier versions accepted the trigger. */
-	if (OidIsValid(relid) && statement->isconstraint && get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE &&
+	if (!is_copied && statement->isconstraint && get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE &&
 		!kluster_replaying())
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("partitioned table \"%s\" cannot have a constraint trigger", get_rel_name(relid)),
 				 errhint("Create the trigger on each partition.")));
-	if (!OidIsValid(relid) || !kluster_is_sharded(relid))
+	if (!is_copied && !kluster_is_sharded(relid))
 	{
 		kluster_pass_on(call);
 		if (statement->replace && !statement->row)
@@ -494,6 +518,11 @@ create_trigger(const KlusterCall *call, const CreateTrigStmt *statement)
 	if (pg_class_aclcheck(relid, GetUserId(), ACL_TRIGGER) != ACLCHECK_OK)
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_TABLE, get_rel_name(relid));
 	pass_on_as_ordinary(call, relid, ShareRowExclusiveLock);
+	if (!is_copied)
+		return;
+	CommandCounterIncrement();
+	kluster_drop_trigger_of_parts(relid, statement->trigname);
+	kluster_copy_trigger(relid, get_trigger_oid(relid, statement->trigname, false));
 }
 
 static void

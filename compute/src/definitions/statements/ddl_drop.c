@@ -18,6 +18,7 @@
 #include "definitions/keys/ddl_index.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/statements/ddl_drop.h"
+#include "definitions/tables/ddl_track.h"
 #include "table/dump.h"
 #include "table/part.h"
 #include "table/shown/shown_list.h"
@@ -122,7 +123,7 @@ kluster_drop_tables(const DropStmt *statement)
 		ObjectAddressSet(address, RelationRelationId, relid);
 		add_exact_object_address(&address, objects);
 	}
-	performMultipleDeletions(objects, statement->behavior, 0);
+	kluster_drop_together(objects, statement->behavior);
 	free_object_addresses(objects);
 }
 

@@ -12,15 +12,19 @@
 #include "nodes/plannodes.h"
 #include "storage/lmgr.h"
 #include "tcop/cmdtag.h"
+#include "tcop/tcopprot.h"
 #include "tcop/utility.h"
 #include "utils/lsyscache.h"
+#include "utils/snapmgr.h"
 
+#include "base/relation_facts.h"
 #include "cluster/locks/table_locks.h"
 #include "constraints/deferred_key.h"
 #include "definitions/distribution/request.h"
 #include "definitions/distribution/whole_table.h"
 #include "definitions/indexes/reindex.h"
 #include "definitions/indexes/stamp_upgrade.h"
+#include "definitions/keys/ddl_unique.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_entry.h"
@@ -255,11 +259,40 @@ reindex(const KlusterCall *call, Oid relid)
 																		  : "REINDEX TABLE");
 	if (!kluster_replaying())
 		PreventCommandIfReadOnly("REINDEX");
-	if (kluster_replaying() || kluster_asks_for_stamps(statement) || kluster_renews_indexes(relid, statement))
+	if (kluster_replaying() || kluster_asks_for_stamps(statement) ||
+		kluster_renews_indexes(relid, statement) ||
+		kluster_awaits_check(kluster_named_relation(statement->relation)))
 		define_and_log(call);
 	else
 		kluster_repair_indexes(relid);
 	kluster_complete_call(call, CMDTAG_REINDEX, 0);
+}
+
+/* The second transaction of CREATE UNIQUE INDEX CONCURRENTLY for a global key (keys/ddl_unique.h). */
+static void
+check_put_off_key(void)
+{
+	Oid index = kluster_take_put_off_key();
+	PlannedStmt *planned;
+	char *source;
+
+	if (!OidIsValid(index))
+		return;
+	if (ActiveSnapshotSet())
+		PopActiveSnapshot();
+	CommitTransactionCommand();
+	StartTransactionCommand();
+
+	if (get_rel_name(index) == NULL)
+		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_OBJECT),
+						errmsg("another session has dropped the index before its rows were checked")));
+	source = psprintf("REINDEX INDEX CONCURRENTLY %s", kluster_quoted_name(index));
+	planned = makeNode(PlannedStmt);
+	planned->commandType = CMD_UTILITY;
+	planned->utilityStmt = linitial_node(RawStmt, pg_parse_query(source))->stmt;
+	PushActiveSnapshot(GetTransactionSnapshot());
+	ProcessUtility(planned, source, false, PROCESS_UTILITY_TOPLEVEL, NULL, NULL, None_Receiver, NULL);
+	PopActiveSnapshot();
 }
 
 /* EXPLAIN ANALYZE creates the table without this hook, so only this compute node would have it. */
@@ -362,4 +395,6 @@ kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only
 		if (kluster_has_no_writers())
 			kluster_forget_blocks();
 	}
+	if (IsA(planned->utilityStmt, IndexStmt) && castNode(IndexStmt, planned->utilityStmt)->concurrent)
+		check_put_off_key();
 }

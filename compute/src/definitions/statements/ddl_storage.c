@@ -83,7 +83,7 @@ dumped_table(const CopyStmt *copy)
 	return is_one_sharded(table) ? table : NULL;
 }
 
-/* A sharded table, or an index of one. */
+/* A sharded or distributed table, or an index of one. */
 static bool
 is_in_shard(const RangeVar *name)
 {
@@ -91,7 +91,7 @@ is_in_shard(const RangeVar *name)
 
 	if (OidIsValid(relid) && get_rel_relkind(relid) == RELKIND_PARTITIONED_INDEX)
 		relid = kluster_table_of_index(relid);
-	return OidIsValid(relid) && kluster_is_sharded(relid);
+	return OidIsValid(relid) && (kluster_is_sharded(relid) || kluster_is_distributed(relid));
 }
 
 static bool

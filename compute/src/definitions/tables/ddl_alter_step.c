@@ -3,16 +3,26 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "lib/stringinfo.h"
+#include "miscadmin.h"
+#include "utils/lsyscache.h"
 
+#include "base/caught.h"
 #include "base/quote.h"
+#include "constraints/violation.h"
 #include "definitions/tables/ddl_alter_step.h"
 #include "remote/connection.h"
+#include "remote/statements/metadata.h"
+#include "remote/statements/progress.h"
 #include "table/mirrors.h"
 #include "table/shape_text.h"
 
 /* For a statement with several steps, and their undo. */
 #define SPARE_ROW_VERSIONS 6
+
+#define DIGEST "BIT_XOR(CAST(CONV(LEFT(SHA2(JSON_ARRAY(%s), 256), 15), 16, 10) AS UNSIGNED))"
+#define ROW_VERSIONS "SECONDARY_ENGINE_ATTRIBUTE ->> '$.row_versions'"
 
 /* What the digest covers. It leaves out the order and the defaults, which an undo does not restore. */
 static const struct
@@ -47,11 +57,8 @@ digest_text(const KlusterTableShape *place)
 	appendStringInfoString(&out, "CONCAT_WS('.'");
 	for (size_t i = 0; i < lengthof(parts); i++)
 	{
-		appendStringInfo(
-			&out,
-			", (SELECT BIT_XOR(CAST(CONV(LEFT(SHA2(JSON_ARRAY(%s), 256), 15), 16, 10) AS UNSIGNED))"
-			" FROM information_schema.%s",
-			parts[i].facts, parts[i].view);
+		appendStringInfo(&out, ", (SELECT " DIGEST " FROM information_schema.%s", parts[i].facts,
+						 parts[i].view);
 		append_condition(&out, parts[i].database, place);
 		appendStringInfoChar(&out, ')');
 	}
@@ -86,9 +93,7 @@ row_versions(const KlusterTableShape *place, uint32 shard)
 	StringInfoData sql;
 
 	initStringInfo(&sql);
-	appendStringInfoString(
-		&sql,
-		"(SELECT SECONDARY_ENGINE_ATTRIBUTE ->> '$.row_versions' FROM information_schema.TABLES_EXTENSIONS");
+	appendStringInfoString(&sql, "(SELECT " ROW_VERSIONS " FROM information_schema.TABLES_EXTENSIONS");
 	append_condition(&sql, "TABLE_SCHEMA", place);
 	return atoi(value_of(shard, psprintf("%s)", sql.data)));
 }
@@ -108,17 +113,121 @@ kluster_has_last_row_version(const KlusterTableShape *place)
 	return row_versions(place, shard) + SPARE_ROW_VERSIONS >= most_row_versions(shard);
 }
 
-KlusterWork
-kluster_alter_step(const KlusterTableShape *place, uint32 shard, const KlusterShapeStep *step)
+/* The next step of a table, and what its shard has before it. */
+typedef struct Turn
 {
+	KlusterWork work; /* first, so that a list of turns is one of works */
+	KlusterTableSteps *table;
+	const KlusterShapeStep *step;
+	const char *facts[lengthof(parts) + 1]; /* the parts of the digest, and the row versions */
+} Turn;
+
+/* For the tables in one database of a shard. Its rows have the name of a table, the number of a fact, and this fact. */
+static char *
+facts_text(const List *turns)
+{
+	char *database = kluster_literal(((const Turn *) linitial(turns))->table->place->database);
+	bool changes_row = false;
+	StringInfoData names;
+	StringInfoData sql;
+	const ListCell *cell;
+
+	initStringInfo(&names);
+	initStringInfo(&sql);
+	foreach(cell, turns)
+	{
+		const Turn *turn = lfirst(cell);
+
+		appendStringInfo(&names, "%s%s", names.len == 0 ? "" : ", ",
+						 kluster_literal(turn->table->place->table));
+		changes_row = changes_row || turn->step->changes_row;
+	}
+	for (size_t i = 0; i < lengthof(parts); i++)
+		appendStringInfo(
+			&sql,
+			"%sSELECT TABLE_NAME, %zu, CAST(" DIGEST
+			" AS CHAR) FROM information_schema.%s WHERE %s = %s AND TABLE_NAME IN (%s) GROUP BY TABLE_NAME",
+			i == 0 ? "" : " UNION ALL ", i, parts[i].facts, parts[i].view, parts[i].database, database,
+			names.data);
+	if (changes_row)
+		appendStringInfo(
+			&sql,
+			" UNION ALL SELECT TABLE_NAME, %zu, CAST(" ROW_VERSIONS
+			" AS CHAR) FROM information_schema.TABLES_EXTENSIONS WHERE TABLE_SCHEMA = %s AND TABLE_NAME IN (%s)",
+			lengthof(parts), database, names.data);
+	return sql.data;
+}
+
+/* Takes the first turn from the list, together with those in its database. */
+static List *
+take_neighbours(List **turns)
+{
+	const KlusterTableSteps *first = ((const Turn *) linitial(*turns))->table;
+	List *taken = NIL;
+	ListCell *cell;
+
+	foreach(cell, *turns)
+	{
+		Turn *turn = lfirst(cell);
+
+		if (turn->table->shard != first->shard ||
+			strcmp(turn->table->place->database, first->place->database) != 0)
+			continue;
+		taken = lappend(taken, turn);
+		*turns = foreach_delete_current(*turns, cell);
+	}
+	return taken;
+}
+
+static void
+take_facts(const List *turns, KlusterResult *result)
+{
+	char **row;
+	unsigned long *lengths;
+	const ListCell *cell;
+
+	while (kluster_fetch(result, &row, &lengths))
+		foreach(cell, turns)
+			if (row[2] != NULL && strcmp(((const Turn *) lfirst(cell))->table->place->table, row[0]) == 0)
+				((Turn *) lfirst(cell))->facts[atoi(row[1])] = pstrdup(row[2]);
+	kluster_close(result);
+}
+
+static void
+ask_facts(const List *turns)
+{
+	List *groups = NIL;
+	List *results = NIL;
+	ListCell *group;
+	ListCell *result;
+
+	for (List *rest = list_copy(turns); rest != NIL;)
+	{
+		List *taken = take_neighbours(&rest);
+
+		groups = lappend(groups, taken);
+		results = lappend(results, kluster_query_start(kluster_ddl_connection(
+														   ((const Turn *) linitial(taken))->table->shard),
+													   facts_text(taken), GetCurrentTransactionNestLevel()));
+	}
+	forboth(group, groups, result, results)
+		take_facts(lfirst(group), lfirst(result));
+}
+
+static void
+plan_turn(Turn *turn)
+{
+	const KlusterTableShape *place = turn->table->place;
+	const KlusterShapeStep *step = turn->step;
+	uint32 shard = turn->table->shard;
 	char *mark = kluster_work_mark();
 	/* With the mark, kluster_end_statement() finds a statement that is still running. */
 	char *alter =
 		psprintf("ALTER TABLE %s /* %s */", kluster_table_text(place->database, place->table), mark);
 	const char *standing = kluster_work_standing_mark(shard, place->database, place->table);
 	char *digest = digest_text(place);
-	char *before = value_of(shard, digest);
-	int versions = step->changes_row ? row_versions(place, shard) : 0;
+	char *before = psprintf("%s.%s.%s", turn->facts[0], turn->facts[1], turn->facts[2]);
+	int versions = atoi(turn->facts[lengthof(parts)]);
 	KlusterWork work = {.shard = shard, .database = place->database, .table = place->table, .mark = mark};
 
 	work.sql = psprintf("%s COMMENT '%s'%s; SELECT 1 FROM DUAL WHERE %s <> '%s'; %s %s", alter, mark,
@@ -126,11 +235,97 @@ kluster_alter_step(const KlusterTableShape *place, uint32 shard, const KlusterSh
 						alter, step->now);
 	if (step->then != NULL)
 		work.sql = psprintf("%s; %s %s", work.sql, alter, step->then);
+	if (turn->table->skips_foreign_keys)
+		work.sql =
+			psprintf("SET SESSION foreign_key_checks = 0; %s; SET SESSION foreign_key_checks = 1", work.sql);
 	work.undo = psprintf("%s COMMENT '%s'%s", alter, standing,
 						 step->changes_row ? row_versions_clause(versions + 2, shard) : "");
 	/* After a lock timeout, the mark of the first step stays: its removal would wait for the same lock. */
 	if (step->back != NULL)
 		work.undo = psprintf("SELECT %d FROM DUAL WHERE %s = '%s'; %s %s; %s", standing[0] == '\0' ? 2 : 1,
 							 digest, before, alter, step->back, work.undo);
-	return work;
+	if (step == llast(turn->table->steps))
+	{
+		work.put_off = turn->table->put_off;
+		work.doubts = turn->table->doubts;
+	}
+	turn->table->mark = mark;
+	turn->work = work;
+}
+
+static void
+do_turns(const List *turns)
+{
+	uint32 held = InterruptHoldoffCount;
+	MemoryContext caller = CurrentMemoryContext;
+	const KlusterWork *volatile running = NULL;
+
+	PG_TRY();
+	{
+		kluster_work_do_all(turns, &running);
+	}
+	PG_CATCH();
+	{
+		ErrorData *error;
+
+		if (running == NULL)
+			PG_RE_THROW();
+		MemoryContextSwitchTo(caller);
+		error = CopyErrorData();
+		kluster_dismiss_error(held);
+		kluster_raise_unfit_rows(((const Turn *) running)->table->place->relid, error->sqlerrcode,
+								 error->message);
+		ReThrowError(error);
+	}
+	PG_END_TRY();
+}
+
+static List *
+turns_of(const List *tables, int round)
+{
+	List *turns = NIL;
+	const ListCell *cell;
+
+	foreach(cell, tables)
+	{
+		KlusterTableSteps *table = lfirst(cell);
+		Turn *turn;
+
+		if (round >= list_length(table->steps))
+			continue;
+		turn = palloc(sizeof(Turn));
+		*turn = (Turn){.table = table, .step = list_nth(table->steps, round), .facts = {"0", "0", "0", "0"}};
+		turns = lappend(turns, turn);
+	}
+	return turns;
+}
+
+KlusterTableSteps *
+kluster_table_steps(const KlusterTableShape *place, uint32 shard, List *steps)
+{
+	KlusterTableSteps *table = palloc(sizeof(KlusterTableSteps));
+
+	*table = (KlusterTableSteps){place, shard, steps};
+	return table;
+}
+
+void
+kluster_do_steps(const List *tables)
+{
+	List *turns;
+	ListCell *cell;
+
+	for (int round = 0; (turns = turns_of(tables, round)) != NIL; round++)
+	{
+		const Turn *first = linitial(turns);
+
+		/* A dropped table still loses its foreign keys. */
+		if (get_rel_name(first->table->place->relid) != NULL)
+			kluster_progress_begin(first->table->place->relid,
+								   first->step->adds_key ? "building an index" : "changing the table");
+		ask_facts(turns);
+		foreach(cell, turns)
+			plan_turn(lfirst(cell));
+		do_turns(turns);
+	}
 }

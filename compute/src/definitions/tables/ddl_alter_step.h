@@ -13,9 +13,25 @@
 #include "definitions/log/ddl_work.h"
 #include "table/shape_change.h"
 
-/* The work for a step on the table that has the name of `place` now. */
-extern KlusterWork
-kluster_alter_step(const KlusterTableShape *place, uint32 shard, const KlusterShapeStep *step);
+/* The steps for the table on a shard that has the name of `place` now. */
+typedef struct KlusterTableSteps
+{
+	const KlusterTableShape *place;
+	uint32 shard;
+	List *steps;			 /* of KlusterShapeStep */
+	bool skips_foreign_keys; /* MySQL does not check them */
+	const char *put_off;	 /* of the last step, see KlusterWork */
+	List *doubts;
+	const char *mark; /* gets that of the last step */
+} KlusterTableSteps;
+
+extern KlusterTableSteps *kluster_table_steps(const KlusterTableShape *place, uint32 shard, List *steps);
+
+/*
+ * Executes the first steps of all KlusterTableSteps together, then the second ones, and so on. Raises PostgreSQL's error if existing rows
+ * do not fit.
+ */
+extern void kluster_do_steps(const List *tables);
 
 /*
  * InnoDB keeps a version of the table's rows for each statement that has added or dropped columns without a rebuild, and rebuilds the

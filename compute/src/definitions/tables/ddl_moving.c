@@ -43,20 +43,40 @@ append_table(StringInfo condition, const char *database, const char *table)
 }
 
 void
-kluster_refuse_if_moving(const KlusterTableShape *before, const KlusterTableShape *after)
+kluster_refuse_if_any_moving(const List *befores, const List *afters)
 {
 	StringInfoData condition;
+	const ListCell *cell;
+	KlusterMove move;
 
 	initStringInfo(&condition);
-	/* Mirrored tables never move. */
-	if (before != NULL && !before->mirrored)
-		append_table(&condition, before->database, before->table);
-	for (int i = 0; after != NULL && i < after->foreign_key_count; i++)
-		append_table(&condition, after->foreign_keys[i].database, after->foreign_keys[i].table);
-	if (condition.len == 0)
-		return;
-	appendStringInfoChar(&condition, ')');
-	refuse(before == NULL ? after->label : before->label, condition.data);
+	foreach(cell, befores)
+	{
+		const KlusterTableShape *before = lfirst(cell);
+
+		/* Mirrored tables never move. */
+		if (!before->mirrored)
+			append_table(&condition, before->database, before->table);
+	}
+	foreach(cell, afters)
+	{
+		const KlusterTableShape *after = lfirst(cell);
+
+		for (int i = 0; i < after->foreign_key_count; i++)
+			append_table(&condition, after->foreign_keys[i].database, after->foreign_keys[i].table);
+	}
+	if (condition.len > 0 && kluster_store_find_move(psprintf("%s)", condition.data), &move))
+		refuse_for(list_length(befores) > 1
+					   ? move.table
+					   : ((const KlusterTableShape *) linitial(befores != NIL ? befores : afters))->label,
+				   &move);
+}
+
+void
+kluster_refuse_if_moving(const KlusterTableShape *before, const KlusterTableShape *after)
+{
+	kluster_refuse_if_any_moving(before == NULL ? NIL : list_make1(unconstify(KlusterTableShape *, before)),
+								 after == NULL ? NIL : list_make1(unconstify(KlusterTableShape *, after)));
 }
 
 static bool

@@ -18,6 +18,9 @@
  */
 extern void kluster_refuse_if_moving(const KlusterTableShape *before, const KlusterTableShape *after);
 
+/* The same for lists of shapes, with one question. */
+extern void kluster_refuse_if_any_moving(const List *befores, const List *afters);
+
 /* Are the changes of the table copied from the binary log: for a move, the way back of one, or a repartitioning? */
 extern bool kluster_is_followed(const KlusterTableShape *place);
 

@@ -11,7 +11,6 @@
 #include "utils/rel.h"
 
 #include "base/assertion.h"
-#include "base/caught.h"
 #include "definitions/log/ddl_applied.h"
 #include "remote/connection.h"
 #include "remote/statements/progress.h"
@@ -120,64 +119,100 @@ kluster_ensure_database(uint32 shard, const char *database)
 			   : psprintf("%s; ", kluster_create_database_text(database));
 }
 
-static void
-create_at_shard(const KlusterTableShape *shape, uint32 shard)
+/* `earlier`: the works before it, one of which may provide its database. */
+static KlusterWork *
+plan_creation(const KlusterTableShape *shape, uint32 shard, const List *earlier)
 {
 	char *mark = kluster_work_mark();
-	KlusterWork create = {.shard = shard,
-						  .undo = psprintf("DROP TABLE IF EXISTS %s",
-										   kluster_table_text(shape->database, shape->table)),
-						  .database = shape->database,
-						  .table = shape->table,
-						  .mark = mark,
-						  .creation = shape->foreign_key_count > 0 ? KLUSTER_CREATES_TABLE
-																   : KLUSTER_CREATES_UNLINKED};
+	KlusterWork *create = palloc(sizeof(KlusterWork));
+	bool has_database = false;
+	const ListCell *cell;
 
+	*create = (KlusterWork){.shard = shard,
+							.undo = psprintf("DROP TABLE IF EXISTS %s",
+											 kluster_table_text(shape->database, shape->table)),
+							.database = shape->database,
+							.table = shape->table,
+							.mark = mark,
+							.creation = shape->foreign_key_count > 0 ? KLUSTER_CREATES_TABLE
+																	 : KLUSTER_CREATES_UNLINKED};
+	foreach(cell, earlier)
+	{
+		const KlusterWork *other = lfirst(cell);
+
+		has_database =
+			has_database || (other->shard == shard && strcmp(other->database, shape->database) == 0);
+	}
 	kluster_name_foreign_keys(NULL, shape, shard, kluster_work_mark);
-	create.sql = psprintf("%s%s", kluster_ensure_database(shard, shape->database),
-						  kluster_create_table_text(shape, mark));
+	create->sql = psprintf("%s%s", has_database ? "" : kluster_ensure_database(shard, shape->database),
+						   kluster_create_table_text(shape, mark));
 	if (kluster_work_drops(shard, shape->database, shape->table))
 	{
 		kluster_free_for_ddl(shard, shape, shape);
 		kluster_work_set_aside(shard, shape->database, shape->table);
 	}
-	kluster_work_do(&create);
+	return create;
+}
+
+void
+kluster_create_all_at_shards(const List *shapes)
+{
+	List *works = NIL;
+	const ListCell *shape;
+	ListCell *cell;
+
+	KLUSTER_ASSERT(!kluster_replaying());
+	kluster_work_begin();
+	kluster_refuse_if_any_moving(NIL, shapes);
+	foreach(shape, shapes)
+		foreach(cell, kluster_shards_of(lfirst(shape)))
+		{
+			uint32 shard = (uint32) lfirst_int(cell);
+
+			kluster_free_for_ddl(shard, NULL, lfirst(shape));
+			works = lappend(works, plan_creation(lfirst(shape), shard, works));
+		}
+	kluster_work_do_all(works, NULL);
 }
 
 void
 kluster_create_at_shards(const KlusterTableShape *shape)
 {
+	kluster_create_all_at_shards(list_make1(unconstify(KlusterTableShape *, shape)));
+}
+
+void
+kluster_drop_all_at_shards(const List *places)
+{
+	List *works = NIL;
+	const ListCell *each;
 	ListCell *cell;
 
 	KLUSTER_ASSERT(!kluster_replaying());
-	kluster_work_begin();
-	kluster_refuse_if_moving(NULL, shape);
-	foreach(cell, kluster_shards_of(shape))
+	kluster_refuse_if_any_moving(places, NIL);
+	foreach(each, places)
 	{
-		uint32 shard = (uint32) lfirst_int(cell);
+		const KlusterTableShape *place = lfirst(each);
 
-		kluster_free_for_ddl(shard, NULL, shape);
-		create_at_shard(shape, shard);
+		foreach(cell, kluster_shards_of(place))
+		{
+			KlusterWork *drop = palloc(sizeof(KlusterWork));
+
+			*drop = (KlusterWork){.shard = (uint32) lfirst_int(cell),
+								  .database = place->database,
+								  .table = place->table,
+								  .put_off = KLUSTER_DROP_TABLE};
+			works = lappend(works, drop);
+		}
 	}
+	kluster_work_do_all(works, NULL);
 }
 
 void
 kluster_drop_at_shards(const KlusterTableShape *place)
 {
-	ListCell *cell;
-
-	KLUSTER_ASSERT(!kluster_replaying());
-	kluster_refuse_if_moving(place, NULL);
 	kluster_remember_place(place);
-	foreach(cell, kluster_shards_of(place))
-	{
-		KlusterWork drop = {.shard = (uint32) lfirst_int(cell),
-							.database = place->database,
-							.table = place->table,
-							.put_off = KLUSTER_DROP_TABLE};
-
-		kluster_work_do(&drop);
-	}
+	kluster_drop_all_at_shards(list_make1(unconstify(KlusterTableShape *, place)));
 }
 
 void
@@ -236,7 +271,7 @@ fill_added_column(const KlusterTableShape *before, const KlusterTableShape *afte
 	Node *expression = differs ? NULL : kluster_column_default(relation, column->number);
 
 	relation_close(relation, NoLock);
-	if (!has_rows(before, shard))
+	if ((!differs && expression == NULL && !column->not_null) || !has_rows(before, shard))
 		return;
 	/* With rows, the table would have been rewritten. */
 	if (differs)
@@ -291,29 +326,6 @@ check_columns(const KlusterTableShape *before, KlusterTableShape *after, uint32 
 		else
 			check_new_not_null(before, after, from, to, shard);
 	}
-}
-
-void
-kluster_do_alter(const KlusterWork *alter, Oid relid)
-{
-	uint32 held = InterruptHoldoffCount;
-	MemoryContext caller = CurrentMemoryContext;
-
-	PG_TRY();
-	{
-		kluster_work_do(alter);
-	}
-	PG_CATCH();
-	{
-		ErrorData *error;
-
-		MemoryContextSwitchTo(caller);
-		error = CopyErrorData();
-		kluster_dismiss_error(held);
-		kluster_raise_unfit_rows(relid, error->sqlerrcode, error->message);
-		ReThrowError(error);
-	}
-	PG_END_TRY();
 }
 
 static bool
@@ -385,34 +397,19 @@ check_foreign_keys(const KlusterTableShape *after, const List *keys, uint32 shar
 	}
 }
 
-static void
-alter_at_shard(const KlusterTableShape *before, const KlusterTableShape *after, uint32 shard)
+static KlusterTableSteps *
+plan_change(const KlusterTableShape *before, const KlusterTableShape *after, uint32 shard)
 {
 	KlusterShapeChange change = kluster_shape_change(before, after);
-	List *foreign_keys = added_foreign_keys(before, after);
-	KlusterWork alter = {0};
-	ListCell *cell;
+	KlusterTableSteps *table = kluster_table_steps(after, shard, change.steps);
 
 	if (is_renamed(before, after))
 		rename_at_shard(before, after, shard);
-	foreach(cell, change.steps)
-	{
-		const KlusterShapeStep *step = lfirst(cell);
-
-		report(after, step->adds_key ? "building an index" : "changing the table");
-		alter = kluster_alter_step(after, shard, step);
-		/* MySQL would copy the table to check its rows, and it checks them whenever it copies the table. */
-		if (foreign_keys != NIL || before->foreign_key_count > 0)
-			alter.sql = psprintf("SET SESSION foreign_key_checks = 0; %s; SET SESSION foreign_key_checks = 1",
-								 alter.sql);
-		if (lnext(change.steps, cell) == NULL)
-		{
-			alter.put_off = change.at_commit;
-			alter.doubts = kluster_shape_doubts(before, after);
-		}
-		kluster_do_alter(&alter, after->relid);
-	}
-	check_foreign_keys(after, foreign_keys, shard, alter.mark);
+	/* MySQL would copy the table to check its rows, and it checks them whenever it copies the table. */
+	table->skips_foreign_keys = added_foreign_keys(before, after) != NIL || before->foreign_key_count > 0;
+	table->put_off = change.at_commit;
+	table->doubts = change.steps == NIL ? NIL : kluster_shape_doubts(before, after);
+	return table;
 }
 
 static bool
@@ -441,12 +438,14 @@ any_column(const KlusterTableShape *before, const KlusterTableShape *after,
 	return false;
 }
 
-void
-kluster_alter_at_shards(const KlusterTableShape *before, KlusterTableShape *after)
+/* Checks the rows, and returns the KlusterTableSteps of its shards. `is_admitted`: the tables are known not to move. */
+static List *
+prepare_change(const KlusterTableShape *before, KlusterTableShape *after, const List *befores,
+			   const List *afters, bool *is_admitted)
 {
+	List *tables = NIL;
 	ListCell *cell;
 
-	KLUSTER_ASSERT(!kluster_replaying());
 	KLUSTER_ASSERT(before->relid == after->relid);
 	kluster_check_type_changes(before, after);
 	foreach(cell, kluster_shards_of(before))
@@ -458,7 +457,9 @@ kluster_alter_at_shards(const KlusterTableShape *before, KlusterTableShape *afte
 		if (kluster_shape_change(before, after).steps == NIL && !is_renamed(before, after) &&
 			!any_column(before, after, sets_not_null))
 			continue;
-		kluster_refuse_if_moving(before, after);
+		if (!*is_admitted)
+			kluster_refuse_if_any_moving(befores, afters);
+		*is_admitted = true;
 		kluster_free_for_ddl(shard, before, after);
 		report(after, "checking rows");
 		check_columns(before, after, shard);
@@ -467,6 +468,38 @@ kluster_alter_at_shards(const KlusterTableShape *before, KlusterTableShape *afte
 			after->is_large = any_column(before, after, changes_type) && kluster_is_large(before);
 			kluster_add_layers(before, after);
 		}
-		alter_at_shard(before, after, shard);
+		tables = lappend(tables, plan_change(before, after, shard));
 	}
+	return tables;
+}
+
+void
+kluster_alter_all_at_shards(const List *befores, const List *afters)
+{
+	bool is_admitted = false;
+	List *tables = NIL;
+	const ListCell *before;
+	const ListCell *after;
+	ListCell *cell;
+
+	KLUSTER_ASSERT(!kluster_replaying());
+	forboth(before, befores, after, afters)
+		tables =
+			list_concat(tables, prepare_change(lfirst(before), lfirst(after), befores, afters, &is_admitted));
+	kluster_do_steps(tables);
+	forboth(before, befores, after, afters)
+		foreach(cell, tables)
+		{
+			const KlusterTableSteps *table = lfirst(cell);
+
+			if (table->place == lfirst(after))
+				check_foreign_keys(table->place, added_foreign_keys(lfirst(before), table->place),
+								   table->shard, table->mark);
+		}
+}
+
+void
+kluster_alter_at_shards(const KlusterTableShape *before, KlusterTableShape *after)
+{
+	kluster_alter_all_at_shards(list_make1(unconstify(KlusterTableShape *, before)), list_make1(after));
 }

@@ -37,7 +37,12 @@ extern void kluster_drop_at_shards(const KlusterTableShape *place);
 /* Drops all tables of a deleted database when the transaction commits. */
 extern void kluster_drop_database_at_shards(const char *name);
 
-/* Executes a change, and raises PostgreSQL's error if existing rows do not fit. */
-extern void kluster_do_alter(const KlusterWork *alter, Oid relid);
+/*
+ * For lists of shapes whose order does not matter: the shards work at once. The caller of the last one has called
+ * kluster_remember_place() while the tables were in the catalogs.
+ */
+extern void kluster_create_all_at_shards(const List *shapes);
+extern void kluster_alter_all_at_shards(const List *befores, const List *afters);
+extern void kluster_drop_all_at_shards(const List *places);
 
 #endif

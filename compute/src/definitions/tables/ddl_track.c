@@ -54,7 +54,10 @@ typedef struct Check
 	Oid object;
 } Check;
 
-void (*kluster_settle_index_columns)(const KlusterTableShape *before, KlusterTableShape *after);
+/* For one write of intents, and one question to each shard. */
+#define TABLES_AT_ONCE 128
+
+void (*kluster_settle_index_columns)(const List *befores, const List *afters);
 
 static int depth = 0;
 static uint64 seed = 0;
@@ -231,28 +234,66 @@ drop_foreign_keys(Tracked *entry)
 	entry->before = rest;
 }
 
+/* Is it a partition that needs no other table on its shard, and frees no name there? */
+static bool
+is_independent(const KlusterTableShape *before, const KlusterTableShape *after)
+{
+	return get_rel_relispartition(after->relid) && after->foreign_key_count == 0 &&
+		   (before == NULL || (before->foreign_key_count == 0 && strcmp(before->table, after->table) == 0 &&
+							   strcmp(before->database, after->database) == 0));
+}
+
+/* The new shapes of the first table, and of those behind it that can change together with it. */
+static List *
+next_shapes(void)
+{
+	bool are_new = ((const Tracked *) linitial(tracked))->before == NULL;
+	List *shapes = NIL;
+	ListCell *cell;
+
+	foreach(cell, tracked)
+	{
+		const Tracked *entry = lfirst(cell);
+		KlusterTableShape *after;
+
+		if (!exists(entry) || (entry->before == NULL) != are_new || list_length(shapes) == TABLES_AT_ONCE)
+			break;
+		after = kluster_read_shape(entry->relid);
+		if (!is_independent(entry->before, after))
+			return shapes == NIL ? list_make1(after) : shapes;
+		shapes = lappend(shapes, after);
+	}
+	return shapes;
+}
+
 /*
  * Adds new foreign keys last, because the referenced keys, possibly in the same table, must exist in MySQL.
  */
 static void
-settle_table(const Tracked *entry)
+settle_tables(const List *afters)
 {
-	KlusterTableShape *after;
-	KlusterTableShape *between;
+	List *befores = NIL;
+	List *betweens = NIL;
+	const ListCell *entry;
+	const ListCell *after;
 
-	if (!exists(entry))
-		return;
-	after = kluster_read_shape(entry->relid);
-	if (entry->before == NULL)
+	if (((const Tracked *) linitial(tracked))->before == NULL)
 	{
-		kluster_create_at_shards(after);
+		kluster_create_all_at_shards(afters);
 		return;
 	}
-	between = kluster_common_foreign_keys(after, entry->before);
-	kluster_keep_own_indexes(between, entry->before, after);
-	kluster_alter_at_shards(entry->before, between);
-	kluster_settle_index_columns(entry->before, between);
-	kluster_alter_at_shards(between, after);
+	forboth(entry, tracked, after, afters)
+	{
+		KlusterTableShape *before = ((const Tracked *) lfirst(entry))->before;
+		KlusterTableShape *between = kluster_common_foreign_keys(lfirst(after), before);
+
+		kluster_keep_own_indexes(between, before, lfirst(after));
+		befores = lappend(befores, before);
+		betweens = lappend(betweens, between);
+	}
+	kluster_alter_all_at_shards(befores, betweens);
+	kluster_settle_index_columns(befores, betweens);
+	kluster_alter_all_at_shards(betweens, afters);
 }
 
 uint64
@@ -313,8 +354,11 @@ kluster_track_settle(void)
 	kluster_settle_dropped_keys();
 	while (tracked != NIL)
 	{
-		settle_table(linitial(tracked));
-		tracked = list_delete_first(tracked);
+		List *shapes = next_shapes();
+
+		if (shapes != NIL)
+			settle_tables(shapes);
+		tracked = list_delete_first_n(tracked, Max(list_length(shapes), 1));
 	}
 }
 
@@ -379,9 +423,32 @@ require_dropped(Oid table)
 				 "Drop the table, or detach the partition. ALTER TABLE ... SET SCHEMA brings all partitions into the schema of the table.")));
 }
 
+/* Of kluster_drop_together(); NULL outside of it. */
+static List **dropped_places = NULL;
+
+void
+kluster_drop_together(const ObjectAddresses *objects, DropBehavior behavior)
+{
+	List *places = NIL;
+
+	dropped_places = &places;
+	PG_TRY();
+	{
+		performMultipleDeletions(objects, behavior, 0);
+	}
+	PG_FINALLY();
+	{
+		dropped_places = NULL;
+	}
+	PG_END_TRY();
+	for (; places != NIL; places = list_copy_tail(places, TABLES_AT_ONCE))
+		kluster_drop_all_at_shards(list_truncate(list_copy(places), TABLES_AT_ONCE));
+}
+
 static void
 note_table_drop(Oid relid)
 {
+	KlusterTableShape *place = kluster_read_place(relid);
 	Oid table = kluster_table_of_part(relid);
 
 	KLUSTER_ASSERT(kluster_has_exclusive_lock(relid));
@@ -389,7 +456,13 @@ note_table_drop(Oid relid)
 		return;
 	if (OidIsValid(table) && !kluster_manages_parts())
 		kluster_check_when_settled(require_dropped, table);
-	kluster_drop_at_shards(kluster_read_place(relid));
+	if (dropped_places == NULL)
+	{
+		kluster_drop_at_shards(place);
+		return;
+	}
+	kluster_remember_place(place);
+	*dropped_places = lappend(*dropped_places, place);
 }
 
 static void

@@ -7,6 +7,7 @@
 
 #include "postgres.h"
 
+#include "catalog/dependency.h"
 #include "catalog/objectaccess.h"
 #include "nodes/pg_list.h"
 #include "storage/lockdefs.h"
@@ -52,7 +53,7 @@ extern void kluster_track_handover(Oid relid);
 extern void kluster_settle_dropped_keys(void);
 
 /* The part of kluster_track_settle() for index columns (indexes/index_change.h). Set once when the module is loaded. */
-extern void (*kluster_settle_index_columns)(const KlusterTableShape *before, KlusterTableShape *after);
+extern void (*kluster_settle_index_columns)(const List *befores, const List *afters);
 
 /* Applies the changes to the shards now. */
 extern void kluster_track_settle(void);
@@ -71,6 +72,9 @@ extern void kluster_track_creation(Oid relid);
 
 /* Records an object that PostgreSQL has created or is about to drop. */
 extern void kluster_track_access(ObjectAccessType access, Oid class, Oid object, int column);
+
+/* Drops the objects, and stores the intents for all tables among them at once. */
+extern void kluster_drop_together(const ObjectAddresses *objects, DropBehavior behavior);
 
 /* Calls `run` at the end of the statement, when the shards have all its changes. */
 extern void kluster_check_when_settled(void (*run)(Oid object), Oid object);

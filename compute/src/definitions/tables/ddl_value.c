@@ -3,20 +3,43 @@
  */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "executor/executor.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "rewrite/rewriteHandler.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
 #include "definitions/tables/ddl_value.h"
+#include "table/part.h"
 #include "types/value.h"
+
+/* The identity that a part has from its table; NULL if there is none. Before PostgreSQL 17 only the table knows it. */
+static Node *
+identity_of_table(Relation part, AttrNumber number)
+{
+	Oid relid = kluster_table_of_part(RelationGetRelid(part));
+	Relation table;
+	Node *value = NULL;
+
+	if (!OidIsValid(relid))
+		return NULL;
+	table = table_open(relid, AccessShareLock);
+	number = get_attnum(relid, NameStr(TupleDescAttr(RelationGetDescr(part), number - 1)->attname));
+	if (TupleDescAttr(RelationGetDescr(table), number - 1)->attidentity != '\0')
+		value = build_column_default(table, number);
+	table_close(table, AccessShareLock);
+	return value;
+}
 
 Node *
 kluster_column_default(Relation relation, AttrNumber number)
 {
-	return build_column_default(relation, number);
+	Node *identity = identity_of_table(relation, number);
+
+	return identity != NULL ? identity : build_column_default(relation, number);
 }
 
 /* Unlike the planner, this computes nothing. */

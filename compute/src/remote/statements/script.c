@@ -3,12 +3,15 @@
  */
 #include "postgres.h"
 
+#include <errmsg.h>
 #include <mysqld_error.h>
+#include <poll.h>
 
 #include "miscadmin.h"
 #include "storage/proc.h"
 #include "utils/timestamp.h"
 
+#include "base/assertion.h"
 #include "base/caught.h"
 #include "base/ddl_settings.h"
 #include "base/quote.h"
@@ -188,23 +191,29 @@ look_at_statement(Run *run)
 }
 
 static bool
-is_busy(KlusterConnection *connection)
+is_busy(KlusterConnection *connection, int milliseconds)
 {
-	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), LOOK_MILLISECONDS);
+	TimestampTz until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), milliseconds);
 
 	return connection->mysql != NULL && connection->waits != 0 &&
 		   kluster_wait(connection, connection->waits, until) == MYSQL_WAIT_TIMEOUT && !connection->given_up;
 }
 
-static bool
-attempt(Run *run, const char *sql)
+static void
+begin_attempt(Run *run, const char *sql)
 {
 	run->begun = GetCurrentTimestamp();
 	run->waits_since = 0;
 	run->has_worked = false;
 	run->is_interrupted = false;
 	kluster_send(run->connection, sql, 0);
-	while (is_busy(run->connection))
+}
+
+static bool
+attempt(Run *run, const char *sql)
+{
+	begin_attempt(run, sql);
+	while (is_busy(run->connection, LOOK_MILLISECONDS))
 		look_at_statement(run);
 	return kluster_receive(run->connection, 0);
 }
@@ -260,21 +269,38 @@ refuses_method(KlusterConnection *connection)
 			strstr(mysql_error(connection->mysql), "ALGORITHM=COPY/INPLACE") != NULL);
 }
 
+static bool
+needs_method(const char *sql)
+{
+	return begins_with(sql, "ALTER TABLE ") && *kluster_find_outside(sql, "ALGORITHM") == '\0';
+}
+
+static const char *
+choose_method(Run *run, const char *sql, size_t method)
+{
+	run->blocks_writes = methods[method].blocks_writes;
+	return needs_method(sql) ? psprintf("%s, %s", sql, methods[method].clauses) : sql;
+}
+
+/* After a failure. */
+static bool
+has_next_method(const Run *run, const char *sql, size_t method)
+{
+	return needs_method(sql) && method + 1 < lengthof(methods) && refuses_method(run->connection);
+}
+
 static void
 define(Run *run, const char *sql)
 {
-	bool needs_method = begins_with(sql, "ALTER TABLE ") && *kluster_find_outside(sql, "ALGORITHM") == '\0';
-
 	run->patience = PATIENCE_MILLISECONDS;
 	run->delayed_since = 0;
 	for (size_t i = 0;; i++)
 	{
-		const char *text = needs_method ? psprintf("%s, %s", sql, methods[i].clauses) : sql;
+		const char *text = choose_method(run, sql, i);
 
-		run->blocks_writes = methods[i].blocks_writes;
 		if (execute_patiently(run, text))
 			return;
-		if (!needs_method || i + 1 == lengthof(methods) || !refuses_method(run->connection))
+		if (!has_next_method(run, sql, i))
 			kluster_fail(run->connection, text);
 	}
 }
@@ -295,7 +321,7 @@ ask(const Run *run, const char *question)
 }
 
 static void
-run_statements(Run *run, const List *statements)
+begin_session(Run *run)
 {
 	bool is_lenient = (run->options & KLUSTER_SCRIPT_LENIENT) != 0;
 
@@ -305,6 +331,12 @@ run_statements(Run *run, const List *statements)
 							 kluster_ddl_lock_timeout, (run->options & KLUSTER_SCRIPT_UNCHECKED) == 0,
 							 is_lenient ? KLUSTER_LENIENT_MODE : KLUSTER_STRICT_MODE),
 					NULL);
+}
+
+static void
+run_statements(Run *run, const List *statements)
+{
+	begin_session(run);
 	for (int i = 0; i < list_length(statements); i++)
 	{
 		const char *sql = list_nth(statements, i);
@@ -316,7 +348,7 @@ run_statements(Run *run, const List *statements)
 		else
 			kluster_execute(run->connection, sql, NULL);
 	}
-	if (is_lenient)
+	if ((run->options & KLUSTER_SCRIPT_LENIENT) != 0)
 		kluster_execute(run->connection, "SET SESSION sql_mode = '" KLUSTER_STRICT_MODE "'", NULL);
 }
 
@@ -366,25 +398,42 @@ try_statements(Run *run, const List *statements, bool may_fail)
 	return done;
 }
 
-void
-kluster_run_script(uint32 shard, const char *script, int options)
+static List *
+split(const char *script, int options, bool *is_repeatable)
 {
-	Run *run = palloc0(sizeof(Run));
 	List *statements = NIL;
-	bool is_repeatable = false;
-	TimestampTz failed = 0;
-	int failovers = 0;
 
+	*is_repeatable = false;
 	for (const char *at = script, *end; *at != '\0'; at = *end == '\0' ? end : end + strlen("; "))
 	{
 		end = (options & KLUSTER_SCRIPT_WHOLE) != 0 ? at + strlen(at) : kluster_find_outside(at, "; ");
 		statements = lappend(statements, pnstrdup(at, end - at));
-		is_repeatable = is_repeatable || begins_with(at, "SELECT ");
+		*is_repeatable = *is_repeatable || begins_with(at, "SELECT ");
 	}
+	return statements;
+}
+
+static Run *
+make_run(uint32 shard, int options)
+{
+	Run *run = palloc0(sizeof(Run));
+
 	run->shard = shard;
 	run->options = options;
 	run->watcher.key.purpose = KLUSTER_ANY;
 	run->watcher.wait_socket = PGINVALID_SOCKET;
+	return run;
+}
+
+void
+kluster_run_script(uint32 shard, const char *script, int options)
+{
+	Run *run = make_run(shard, options);
+	bool is_repeatable;
+	List *statements = split(script, options, &is_repeatable);
+	TimestampTz failed = 0;
+	int failovers = 0;
+
 	for (;;)
 	{
 		uint64 version = kluster_topology_version();
@@ -403,4 +452,168 @@ kluster_run_script(uint32 shard, const char *script, int options)
 		kluster_drop(run->connection);
 		kluster_await_topology(version, PAUSE_MILLISECONDS);
 	}
+}
+
+/* The scripts for one shard. */
+typedef struct Lane
+{
+	Run *run;
+	List *waiting;
+	KlusterScript *script; /* NULL: it has ended */
+	bool is_repeatable;
+	List *statements; /* the running one, and those after it */
+	size_t method;
+	TimestampTz looked;
+} Lane;
+
+static void
+send_statement(Lane *lane)
+{
+	begin_attempt(lane->run, choose_method(lane->run, linitial(lane->statements), lane->method));
+	lane->looked = lane->run->begun;
+}
+
+static void
+go_on(Lane *lane)
+{
+	for (;;)
+	{
+		while (lane->statements != NIL && begins_with(linitial(lane->statements), "SELECT "))
+			lane->statements = list_delete_first(lane->statements);
+		if (lane->statements != NIL)
+			break;
+		if (lane->script != NULL)
+			lane->script->state = KLUSTER_SCRIPT_DONE;
+		lane->script = lane->waiting == NIL ? NULL : linitial(lane->waiting);
+		if (lane->script == NULL)
+			return;
+		lane->waiting = list_delete_first(lane->waiting);
+		lane->statements = split(lane->script->text, 0, &lane->is_repeatable);
+	}
+	lane->method = 0;
+	lane->run->patience = PATIENCE_MILLISECONDS;
+	lane->run->delayed_since = 0;
+	send_statement(lane);
+}
+
+/* False if the script has failed. */
+static bool
+take_answer(Lane *lane)
+{
+	KlusterConnection *connection = lane->run->connection;
+	const char *sql = linitial(lane->statements);
+
+	if (kluster_receive(connection, 0))
+	{
+		lane->statements = list_delete_first(lane->statements);
+		go_on(lane);
+		return true;
+	}
+	if (has_next_method(lane->run, sql, lane->method))
+	{
+		lane->method++;
+		send_statement(lane);
+		return true;
+	}
+	/* Nobody knows whether the statement was executed. */
+	if (!lane->is_repeatable && !has_missed_lock(lane->run))
+		kluster_fail(connection, sql);
+	if (connection->mysql != NULL && kluster_error_code(connection) >= CR_MIN_ERROR &&
+		kluster_error_code(connection) <= CR_MAX_ERROR)
+		kluster_drop(connection);
+	lane->script->state = KLUSTER_SCRIPT_FAILED;
+	lane->script = NULL;
+	return false;
+}
+
+/* False if all have ended. is_busy() then attends to interrupts and failovers. */
+static bool
+await_lanes(const List *lanes, struct pollfd *sockets)
+{
+	int count = 0;
+	const ListCell *cell;
+
+	foreach(cell, lanes)
+	{
+		const Lane *lane = lfirst(cell);
+
+		if (lane->script == NULL)
+			continue;
+		if (lane->run->connection->mysql == NULL || lane->run->connection->waits == 0)
+			return true;
+		sockets[count++] =
+			(struct pollfd){.fd = mysql_get_socket(lane->run->connection->mysql), .events = POLLIN};
+	}
+	if (count > 0)
+		(void) poll(sockets, count, LOOK_MILLISECONDS);
+	return count > 0;
+}
+
+static void
+run_lanes(const List *lanes)
+{
+	struct pollfd *sockets = palloc(sizeof(struct pollfd) * list_length(lanes));
+	bool has_failed = false;
+	const ListCell *cell;
+
+	foreach(cell, lanes)
+		begin_session(((Lane *) lfirst(cell))->run);
+	foreach(cell, lanes)
+		go_on(lfirst(cell));
+	while (await_lanes(lanes, sockets))
+		foreach(cell, lanes)
+		{
+			Lane *lane = lfirst(cell);
+
+			if (has_failed)
+				lane->waiting = NIL;
+			if (lane->script != NULL && !is_busy(lane->run->connection, 0))
+				has_failed = !take_answer(lane) || has_failed;
+			else if (lane->script != NULL && has_passed(lane->looked, LOOK_MILLISECONDS))
+			{
+				look_at_statement(lane->run);
+				lane->looked = GetCurrentTimestamp();
+			}
+		}
+}
+
+static List *
+add_to_lane(List *lanes, KlusterScript *script, int options)
+{
+	Lane *lane = NULL;
+	ListCell *cell;
+
+	foreach(cell, lanes)
+		if (((Lane *) lfirst(cell))->run->shard == script->shard)
+			lane = lfirst(cell);
+	if (lane == NULL)
+	{
+		lane = palloc0(sizeof(Lane));
+		lane->run = make_run(script->shard, options);
+		lanes = lappend(lanes, lane);
+	}
+	lane->waiting = lappend(lane->waiting, script);
+	return lanes;
+}
+
+void
+kluster_try_scripts(const List *scripts, int options)
+{
+	List *volatile lanes = NIL;
+	const ListCell *cell;
+
+	KLUSTER_ASSERT((options & (KLUSTER_SCRIPT_LENIENT | KLUSTER_SCRIPT_WHOLE)) == 0);
+	foreach(cell, scripts)
+		if (((KlusterScript *) lfirst(cell))->state == KLUSTER_SCRIPT_NEW)
+			lanes = add_to_lane(lanes, lfirst(cell), options);
+	PG_TRY();
+	{
+		run_lanes(lanes);
+	}
+	PG_FINALLY();
+	{
+		for (int i = 0; i < list_length(lanes); i++)
+			end_run(((Lane *) list_nth(lanes, i))->run);
+	}
+	PG_END_TRY();
 }

@@ -14,6 +14,8 @@
 
 #include "postgres.h"
 
+#include "nodes/pg_list.h"
+
 /* Options. */
 #define KLUSTER_SCRIPT_UNCHECKED 0x01 /* without foreign_key_checks */
 #define KLUSTER_SCRIPT_LENIENT 0x02	  /* values that do not fit are converted */
@@ -21,5 +23,24 @@
 #define KLUSTER_SCRIPT_WHOLE 0x08	  /* a transaction, which is sent as it is */
 
 extern void kluster_run_script(uint32 shard, const char *script, int options);
+
+typedef struct KlusterScript
+{
+	uint32 shard;
+	const char *text;
+	enum
+	{
+		KLUSTER_SCRIPT_NEW,
+		KLUSTER_SCRIPT_DONE,
+		KLUSTER_SCRIPT_FAILED
+	} state;
+} KlusterScript;
+
+/*
+ * Runs the new KlusterScripts on all shards at once, and in their order on each. Their questions are not asked, so they may only serve
+ * a repetition. Nothing is repeated here: after a failure no further script begins, and kluster_run_script() has to take over the one
+ * that has failed. A script without a question can only be taken over if it has missed a lock. Otherwise its error is raised.
+ */
+extern void kluster_try_scripts(const List *scripts, int options);
 
 #endif

@@ -78,7 +78,8 @@ lists_constraint(Oid constraint, KlusterWishedParts parts, const char *names)
 	if (form == NULL)
 		return true;
 	/* Errors name the key of a part, which is also the name of its index. */
-	if (form->contype == CONSTRAINT_PRIMARY || form->contype == CONSTRAINT_UNIQUE)
+	if (form->contype == CONSTRAINT_PRIMARY || form->contype == CONSTRAINT_UNIQUE ||
+		form->contype == CONSTRAINT_EXCLUSION)
 		return lists_part(form->conindid, parts, names);
 	return lists_part(form->conrelid, parts, names) && lists_part(form->confrelid, parts, names);
 }
