@@ -41,6 +41,9 @@ export async function postgresWithExtension() {
   return findPostgres(directory === undefined ? {} : { directory });
 }
 
+/** `first` or `last`: the column by which compute nodes distribute every new table. */
+export const distributesBy = process.env['KLUSTER_TEST_DISTRIBUTE'];
+
 /** Settings for a PostgreSQL with the extension. */
 export async function computeNodeSettings(
   parameters: readonly string[] = [],
@@ -55,6 +58,7 @@ export async function computeNodeSettings(
       // Plans are compared with those of a PostgreSQL without pg_stat_statements, which shows no identifiers.
       'compute_query_id=regress',
       'enable_partitionwise_aggregate=on',
+      ...(distributesBy === undefined ? [] : [`kluster.distribute_for_tests=${distributesBy}`, 'kluster.partitions=3']),
       ...parameters,
     ],
     environment: sanitizerEnvironment(process.env),

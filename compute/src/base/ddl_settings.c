@@ -16,6 +16,7 @@ int kluster_ddl_poll_interval = 50;
 int kluster_admission_timeout = 30;
 int kluster_sequence_block = 0;
 int kluster_partitions = 16;
+int kluster_test_key = KLUSTER_NO_TEST_KEY;
 bool kluster_allow_moves = true;
 int kluster_small_table_rows = 1000;
 bool kluster_online_rewrites = true;
@@ -24,6 +25,11 @@ char *kluster_write_pass = NULL;
 
 /* Installations of earlier versions set it, for example in the address that an application uses. */
 static bool deferrable_at_once = false;
+
+static const struct config_enum_entry test_keys[] = {{"off", KLUSTER_NO_TEST_KEY, false},
+													 {"first", KLUSTER_FIRST_COLUMN, false},
+													 {"last", KLUSTER_LAST_COLUMN, false},
+													 {NULL, 0, false}};
 
 void
 kluster_define_ddl_settings(void)
@@ -48,6 +54,10 @@ kluster_define_ddl_settings(void)
 							"Partitions of a table with distribute_by that names no number.", NULL,
 							&kluster_partitions, 16, 1, KLUSTER_MOST_PARTITIONS, PGC_USERSET, 0, NULL, NULL,
 							NULL);
+	DefineCustomEnumVariable("kluster.distribute_for_tests",
+							 "Distributes each new table by its first or last column that fits.", NULL,
+							 &kluster_test_key, KLUSTER_NO_TEST_KEY, test_keys, PGC_SUSET,
+							 GUC_NO_SHOW_ALL | GUC_NOT_IN_SAMPLE, NULL, NULL, NULL);
 	DefineCustomIntVariable("kluster.ddl_lock_timeout",
 							"Time that DDL waits for the DDL of other sessions, and for locks on the shards.",
 							NULL, &kluster_ddl_lock_timeout, 30, 1, 86400, PGC_USERSET, GUC_UNIT_S, NULL,

@@ -25,6 +25,15 @@ extern int kluster_default_shard;
 extern int kluster_partitions;
 #define KLUSTER_MOST_PARTITIONS 1024
 
+/* See definitions/distribution/test_mode.h. */
+enum
+{
+	KLUSTER_NO_TEST_KEY,
+	KLUSTER_FIRST_COLUMN,
+	KLUSTER_LAST_COLUMN
+};
+extern int kluster_test_key;
+
 /* In seconds; how long a schema change waits for other schema changes and for locks on the shards. */
 extern int kluster_ddl_lock_timeout;
 

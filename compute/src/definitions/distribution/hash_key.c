@@ -24,6 +24,13 @@
 
 #define OTHER_COLUMN "Choose another column, or change the type of this one."
 
+static bool
+has_hash(Oid type)
+{
+	return OidIsValid(GetDefaultOpClass(type, HASH_AM_OID)) &&
+		   OidIsValid(lookup_type_cache(getBaseType(type), TYPECACHE_HASH_EXTENDED_PROC)->hash_extended_proc);
+}
+
 /* `type`: InvalidOid if there is no such column. */
 static void
 check_column(const char *table, const char *column, Oid type, bool is_generated)
@@ -38,8 +45,7 @@ check_column(const char *table, const char *column, Oid type, bool is_generated)
 						errmsg("cannot distribute table \"%s\" by generated column \"%s\"", table, column),
 						errdetail("The partition of a row is chosen before such a column is computed."),
 						errhint("Use the columns from which it is computed.")));
-	if (!OidIsValid(GetDefaultOpClass(type, HASH_AM_OID)) ||
-		!OidIsValid(lookup_type_cache(getBaseType(type), TYPECACHE_HASH_EXTENDED_PROC)->hash_extended_proc))
+	if (!has_hash(type))
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
 				 errmsg("cannot distribute table \"%s\" by column \"%s\"", table, column),
@@ -123,6 +129,12 @@ hashes_oids(Oid type)
 				return hashes_oids(get_element_type(type));
 			return type != OIDOID && type != INT4OID && IsBinaryCoercible(type, OIDOID);
 	}
+}
+
+bool
+kluster_can_distribute_by(Oid type)
+{
+	return has_hash(type) && !hashes_oids(type);
 }
 
 void

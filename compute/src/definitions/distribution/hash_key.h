@@ -15,6 +15,8 @@ extern void kluster_check_new_key_columns(const CreateStmt *statement, const Lis
 /* The same for an existing table. */
 extern void kluster_check_key_columns_of(Relation table, const List *columns);
 
+extern bool kluster_can_distribute_by(Oid type);
+
 /* Refuses a table that is partitioned by hash, if another compute node would compute other hashes. */
 extern void kluster_check_stable_hash(Oid relid);
 

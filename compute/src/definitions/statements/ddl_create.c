@@ -29,6 +29,7 @@
 #include "definitions/distribution/part_triggers.h"
 #include "definitions/distribution/partitions.h"
 #include "definitions/distribution/request.h"
+#include "definitions/distribution/test_mode.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/statements/ddl_call.h"
@@ -452,6 +453,7 @@ kluster_create_table(CreateStmt *statement, const char *source, uint32 beside, K
 			RangeVarGetRelid(linitial_node(RangeVar, statement->inhRelations), ShareUpdateExclusiveLock,
 							 kluster_skips_existing(statement) && kluster_follows_postgres());
 	kluster_read_dumped_distribution(statement, source);
+	kluster_distribute_for_tests(statement);
 	creation.distribution = kluster_take_distribution(statement);
 	named = take_shard(statement);
 	/* A snapshot has a distributed table as a partitioned one. */
