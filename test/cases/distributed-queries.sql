@@ -42,3 +42,12 @@ K: select 1 / count(*) from pg_constraint where conname = 't_p0_pkey'
 K: select 1 / count(*) from pg_stat_user_tables where relname = 't_p0'
 K: select 1 / count(*) from kluster.table_sizes where partitions = 2
 K: select 1 / count(*) from pg_tables where schemaname = 'kluster'
+
+-- case: volatile-functions-take-turns
+create table ladder (step int, name text); insert into ladder select 1, 'n' || g from generate_series(1, 12) g
+K: alter table ladder set (distribute_by = name, partitions = 4)
+create function highest() returns int language sql as 'select max(step) from ladder'
+update ladder set step = highest() + 1
+select step from ladder order by step
+select 1 from ladder where pg_try_advisory_lock(step) limit 1
+select count(*) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid() and classid = 0 and objid < 20

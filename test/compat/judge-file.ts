@@ -1,3 +1,4 @@
+import { distributesBy } from '../support/compute-engines.ts';
 import type { RegressionSession } from './psql.ts';
 import type { FileResult } from './recorded.ts';
 import type { Judge, Verdict } from './judge.ts';
@@ -22,7 +23,7 @@ export async function judgeFile(
 ): Promise<readonly Judged[]> {
   const [plain, compute] = await Promise.all(
     [servers.plain, servers.compute].map(async (session) =>
-      byLine(answersIn(text, await session.run(name, text))),
+      byLine(answersIn(text, await session.run(name, text)).map(withoutPartitions)),
     ),
   );
   const lines = [...new Set([...(plain?.keys() ?? []), ...(compute?.keys() ?? [])])].toSorted(
@@ -33,6 +34,12 @@ export async function judgeFile(
     return { line, verdict: reviewed(name, line, judge.verdict(answers.plain, answers.compute)), ...answers };
   });
 }
+
+/** `tableoid` names the partition of a distributed table, which also changes the width of its column. */
+const withoutPartitions = (answer: Answer): Answer =>
+  distributesBy === undefined
+    ? answer
+    : { ...answer, printed: answer.printed.map((line) => line.replaceAll(/_p\d\b|(?<=-)-+| +(?= |$)|^ +/gu, '')) };
 
 const byLine = (answers: readonly Answer[]): ReadonlyMap<number, Answer> =>
   new Map(answers.map((answer) => [answer.line, answer]));

@@ -24,6 +24,10 @@ kluster_is_async_capable(ForeignPath *path)
 {
 	RelOptInfo *rel = path->path.parent;
 
+	/* Each scan would compute a row before its turn. */
+	if (kluster_rel(rel)->has_effects)
+		return false;
+
 	/* A single unit has no Append of its own. */
 	if (kluster_rel(rel)->unit != NULL)
 		return kluster_units_of(kluster_rel(kluster_rel(rel)->whole)) > 1;

@@ -247,6 +247,8 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath
 		local = kluster_cheapest_first(root, extract_actual_clauses(info->local, false));
 		scan_targets = join_targets(unit != NULL ? path->path.pathtarget : rel->reltarget, local);
 	}
+	kluster_rel(owner)->has_effects = contain_volatile_functions((Node *) local) ||
+									  contain_volatile_functions((Node *) root->processed_tlist);
 	choose_hint(root, info, unit, &select);
 	if (!of_table)
 		select.targets = target_expressions(scan_targets);

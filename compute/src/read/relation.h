@@ -41,6 +41,7 @@ typedef struct KlusterRel
 	List *subqueries; /* the RestrictInfos of `remote` that have some (expressions/subquery.h) */
 	bool has_native_order;
 	bool is_in_union;		 /* PostgreSQL has made it a child of a UNION ALL */
+	bool has_effects;		 /* its plan may call a volatile function for each row */
 	ForeignPath *first_rows; /* a copy of the best path for the LIMIT of the query, if it feeds it */
 
 	/* A join. */

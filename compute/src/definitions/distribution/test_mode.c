@@ -77,8 +77,11 @@ kluster_distribute_for_tests(CreateStmt *statement)
 	const char *key = kluster_replaying() ? kluster_decision_after(decision) : NULL;
 	ListCell *cell;
 
-	if (kluster_test_key != KLUSTER_NO_TEST_KEY && !kluster_replaying() && !kluster_loads_snapshot() &&
-		!creating_extension && is_ordinary(statement) && (key = choose(statement)) != NULL)
+	/* The log has CREATE TABLE AS as a statement with PARTITION BY. */
+	if ((key == NULL && (kluster_test_key == KLUSTER_NO_TEST_KEY || kluster_replaying())) ||
+		kluster_loads_snapshot() || creating_extension || !is_ordinary(statement))
+		return;
+	if (key == NULL && (key = choose(statement)) != NULL)
 		kluster_decide(psprintf("%s%s", decision, key));
 	if (key == NULL)
 		return;
