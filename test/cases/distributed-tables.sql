@@ -99,3 +99,13 @@ B: select set_config('search_path', '', false); set check_function_bodies = fals
 B: alter table only public.t add constraint once unique (id)
 insert into public.t values (1, 1), (1, 2)
 select count(*) from public.t
+
+-- case: truncate-with-foreign-keys
+create table a (id int primary key); create table b (a int references a); create table e (a int references a); insert into a values (1); insert into b values (1); insert into e values (1)
+K: alter table a set (distribute_by = id, partitions = 2)
+K: alter table b set (distribute_by = a, partitions = 2)
+truncate a, b
+truncate a, e
+select count(*) from e
+truncate a, b, e
+B: select (select count(*) from a), (select count(*) from b), (select count(*) from e)

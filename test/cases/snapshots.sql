@@ -18,6 +18,8 @@ K: alter table spread set (distribute_by = id, partitions = 2)
 K: alter table everywhere set (shard = all)
 alter table account rename to "it's ""odd"""; alter table entry rename account to owner
 K: select from entry, typed, remark, spread, everywhere, "it's ""odd""" where note is null and 'z_first'::regclass > 0
+create table parent (id int primary key, name text unique); create table twice (id int references parent, foreign key (id) references parent match full)
+K: alter table parent set (distribute_by = name, partitions = 2)
 
 -- case: other-objects-and-rights
 create role snap_owner; create role snap_lead password 'x' valid until '2099-01-01'; create role snap_guest in role snap_lead; grant snap_owner, snap_lead to current_user; comment on role snap_lead is 'leads'

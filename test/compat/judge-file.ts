@@ -39,7 +39,10 @@ export async function judgeFile(
 const withoutPartitions = (answer: Answer): Answer =>
   distributesBy === undefined
     ? answer
-    : { ...answer, printed: answer.printed.map((line) => line.replaceAll(/_p\d\b|(?<=-)-+| +(?= |$)|^ +/gu, '')) };
+    : {
+        ...answer,
+        printed: answer.printed.map((line) => line.replaceAll(/_p\d\b|(?<=-)-+| +(?= |$)|^ +/gu, '')),
+      };
 
 const byLine = (answers: readonly Answer[]): ReadonlyMap<number, Answer> =>
   new Map(answers.map((answer) => [answer.line, answer]));

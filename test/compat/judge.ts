@@ -1,3 +1,4 @@
+import { distributesBy } from '../support/compute-engines.ts';
 import type { Answer } from './statements.ts';
 
 /**
@@ -29,6 +30,8 @@ const isAboutFiles =
   /\b(?:pg_(?:table|indexes|total_relation|relation)_size|pg_relation_filenode|relfilenode)\b/iu;
 /** An object does not exist, or the transaction has failed: only after a statement that was refused. */
 const followingCodes = new Set(['42P01', '42703', '42704', '42883', '3F000', '3D000', '3B001', '25P02']);
+/** PostgreSQL's own codes for inheritance from a partitioned table, and for a drop of its key. */
+const refusingCodes = new Set(distributesBy === undefined ? ['0A000'] : ['0A000', '42809', '42P16']);
 const isNotice = /^(?:NOTICE|WARNING|INFO|LOG|DEBUG|DETAIL|HINT|CONTEXT):/u;
 
 const errorOf = (printed: readonly string[]): string | undefined =>
@@ -88,7 +91,7 @@ export class Judge {
 
   #difference(statement: string, expected: string | undefined, found: string | undefined): Verdict {
     if (found === 'XX000') return 'internal';
-    if (found === '0A000' && expected === undefined) return 'refused';
+    if (refusingCodes.has(found ?? '') && expected === undefined) return 'refused';
     if (objectsIn(statement).some((name) => this.#affected.has(name))) return 'follows';
     if (expected === undefined && found !== undefined && followingCodes.has(found)) return 'follows';
     if (found !== undefined) return expected === undefined ? 'error' : 'code';

@@ -58,7 +58,9 @@ export async function computeNodeSettings(
       // Plans are compared with those of a PostgreSQL without pg_stat_statements, which shows no identifiers.
       'compute_query_id=regress',
       'enable_partitionwise_aggregate=on',
-      ...(distributesBy === undefined ? [] : [`kluster.distribute_for_tests=${distributesBy}`, 'kluster.partitions=3']),
+      ...(distributesBy === undefined
+        ? []
+        : [`kluster.distribute_for_tests=${distributesBy}`, 'kluster.partitions=3']),
       ...parameters,
     ],
     environment: sanitizerEnvironment(process.env),

@@ -44,4 +44,7 @@ extern uint32 kluster_shard_for_inherited_keys(Oid parent);
 /* Checks that TRUNCATE includes all tables with references to the truncated ones. */
 extern void kluster_check_truncate(const TruncateStmt *statement);
 
+/* After its tables are locked: would CASCADE add none to them? */
+extern bool kluster_truncates_all_referencing(const TruncateStmt *statement);
+
 #endif

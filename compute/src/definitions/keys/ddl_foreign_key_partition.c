@@ -126,8 +126,9 @@ refer_to(Oid constraint, Oid partition)
 
 	kluster_check_linkable(entry->name, relation, referenced);
 	map_columns(entry->referenced_columns, entry->count, parent, referenced);
-	/* A hidden entry leaves the usual names to the keys of the user. */
-	if (OidIsValid(kluster_table_of_part(partition)) && kluster_follows_new_rule("keys to parts", true))
+	/* A hidden entry leaves the usual names to the keys of the user. A snapshot renames all entries at its end. */
+	if (kluster_loads_snapshot() ||
+		(OidIsValid(kluster_table_of_part(partition)) && kluster_follows_new_rule("keys to parts", true)))
 		entry->name = ChooseConstraintName(entry->name, NULL, "part", RelationGetNamespace(relation), NIL);
 	else
 		entry->name = choose_name(entry, relation);

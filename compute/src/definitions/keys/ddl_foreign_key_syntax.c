@@ -3,9 +3,11 @@
  */
 #include "postgres.h"
 
+#include "catalog/heap.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_inherits.h"
+#include "storage/lmgr.h"
 #include "tcop/tcopprot.h"
 #include "utils/lsyscache.h"
 #include "utils/ruleutils.h"
@@ -189,4 +191,30 @@ kluster_check_truncate(const TruncateStmt *statement)
 	foreach(cell, truncated)
 		if (kluster_is_sharded(lfirst_oid(cell)))
 			check_referencing(lfirst_oid(cell), truncated);
+}
+
+/* Also locks the partitions. False if the table is not locked, because the user may not truncate it. */
+static bool
+keeps_its_keys(const RangeVar *name)
+{
+	Oid relid = RangeVarGetRelid(name, NoLock, true);
+	Relation table = OidIsValid(relid) ? RelationIdGetRelation(relid) : NULL;
+	bool is_locked = table != NULL && CheckRelationLockedByMe(table, AccessExclusiveLock, false);
+
+	if (table != NULL)
+		RelationClose(table);
+	if (is_locked && name->inh)
+		(void) find_all_inheritors(relid, AccessExclusiveLock, NULL);
+	return is_locked;
+}
+
+bool
+kluster_truncates_all_referencing(const TruncateStmt *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, statement->relations)
+		if (!keeps_its_keys(lfirst(cell)))
+			return false;
+	return heap_truncate_find_FKs(truncated_tables(statement)) == NIL;
 }

@@ -88,6 +88,13 @@ truncate_tables(void *argument)
 	PreventCommandIfReadOnly("TRUNCATE TABLE");
 	kluster_check_truncate(statement);
 	kluster_claim_truncated(statement);
+
+	/* For a partitioned table, PostgreSQL's own check overlooks the referencing tables in the list that have no triggers. */
+	if (statement->behavior != DROP_CASCADE && kluster_truncates_all_referencing(statement))
+	{
+		call->planned = copyObject(call->planned);
+		castNode(TruncateStmt, call->planned->utilityStmt)->behavior = DROP_CASCADE;
+	}
 	kluster_pass_on(call);
 }
 
