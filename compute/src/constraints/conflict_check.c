@@ -56,9 +56,10 @@ struct KlusterConflictCheck
 	TupleDesc type;
 	Part *parts;
 	MemoryContext kept;
-	List *rows;		 /* HeapTuples of `type` */
-	int searched;	 /* the first rows, for which `obstacles` is complete */
-	HTAB *obstacles; /* digests of the stored rows that conflict with them; NULL: no search yet */
+	List *rows;		   /* HeapTuples of `type` */
+	int searched;	   /* the first rows, for which `obstacles` is complete */
+	KlusterRows found; /* by the last kluster_find_in_partition(), in its caller's memory */
+	HTAB *obstacles;   /* digests of the stored rows that conflict with them; NULL: no search yet */
 };
 
 /* What a search has found for a written row. */
@@ -144,8 +145,9 @@ read_values(KlusterConflictCheck *check, const Place *place, TupleTableSlot *slo
 	return true;
 }
 
-static int
-compare_keys(const KlusterConflictCheck *check, const KlusterIndexRow *one, const KlusterIndexRow *other)
+int
+kluster_compare_index_rows(const KlusterConflictCheck *check, const KlusterIndexRow *one,
+						   const KlusterIndexRow *other)
 {
 	for (int i = 0; i < check->type->natts; i++)
 	{
@@ -165,7 +167,7 @@ static bool
 conflict(const KlusterConflictCheck *check, const KlusterIndexRow *one, const KlusterIndexRow *other)
 {
 	if (is_unique(check))
-		return compare_keys(check, one, other) == 0;
+		return kluster_compare_index_rows(check, one, other) == 0;
 	for (int i = 0; i < check->type->natts; i++)
 	{
 		Part *part = &check->parts[i];
@@ -225,7 +227,7 @@ note_equal(Portion *portion, const KlusterIndexRow *stored)
 	{
 		int middle = (low + high) / 2;
 
-		if (compare_keys(portion->check, &portion->rows[portion->order[middle]], stored) <= 0)
+		if (kluster_compare_index_rows(portion->check, &portion->rows[portion->order[middle]], stored) <= 0)
 			low = middle + 1;
 		else
 			high = middle;
@@ -242,7 +244,7 @@ compare_numbers(const void *one, const void *other, void *argument)
 	const Portion *portion = argument;
 	int first = *(const int *) one;
 	int second = *(const int *) other;
-	int result = compare_keys(portion->check, &portion->rows[first], &portion->rows[second]);
+	int result = kluster_compare_index_rows(portion->check, &portion->rows[first], &portion->rows[second]);
 
 	return result != 0 ? result : first - second;
 }
@@ -255,6 +257,15 @@ row_of(const KlusterConflictCheck *check, HeapTuple tuple)
 
 	heap_deform_tuple(tuple, check->type, row.values, row.nulls);
 	return row;
+}
+
+KlusterIndexRow *
+kluster_copy_index_row(const KlusterConflictCheck *check, const KlusterIndexRow *row)
+{
+	KlusterIndexRow *copy = palloc(sizeof(KlusterIndexRow));
+
+	*copy = row_of(check, heap_form_tuple(check->type, row->values, row->nulls));
+	return copy;
 }
 
 /* In the current memory context. */
@@ -342,7 +353,10 @@ raise_violation(const Portion *portion, int number)
 	Relation index = index_open(portion->check->own->index, AccessShareLock);
 	char *key = BuildIndexValueDescription(index, portion->rows[number].values, portion->rows[number].nulls);
 	KlusterIndexRow other;
+	ListCell *cell;
 
+	for_each_from(cell, portion->check->searched_places, 1)
+		kluster_before_duplicate_error(IndexGetRelation(((const Place *) lfirst(cell))->index, false));
 	if (is_unique(portion->check))
 		kluster_raise_duplicate(relation, index, key);
 	other = row_of(portion->check, portion->outcomes[number].other);
@@ -658,6 +672,15 @@ kluster_find_in_partition(KlusterConflictCheck *check, Oid index, const KlusterI
 		found =
 			ExecCopySlot(MakeSingleTupleTableSlot(candidate->tts_tupleDescriptor, &TTSOpsVirtual), candidate);
 		found->tts_tableOid = IndexGetRelation(index, false);
+		check->found = kluster_rows_of(found->tts_tableOid, kluster_candidate_condition(place->search));
 	}
 	return found;
+}
+
+void
+kluster_require_found_in_snapshot(const KlusterConflictCheck *check)
+{
+	KLUSTER_ASSERT(OidIsValid(check->found.relid));
+	if (kluster_uses_snapshots())
+		(void) kluster_lock_unchanged(&check->found, KLUSTER_LOCK_ROW, " FOR SHARE");
 }

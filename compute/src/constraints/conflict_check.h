@@ -30,6 +30,12 @@ extern bool kluster_add_conflicting(KlusterConflictCheck *check, TupleTableSlot 
 extern KlusterIndexRow *kluster_values_in_index(KlusterConflictCheck *check, TupleTableSlot *row);
 extern KlusterIndexRow *kluster_added_values(const KlusterConflictCheck *check, int number);
 
+extern KlusterIndexRow *kluster_copy_index_row(const KlusterConflictCheck *check, const KlusterIndexRow *row);
+
+/* In the order of a unique index. */
+extern int kluster_compare_index_rows(const KlusterConflictCheck *check, const KlusterIndexRow *one,
+									  const KlusterIndexRow *other);
+
 /* For a global key: also compares the added values with the rows in this index of another partition, until they are cleared. */
 extern void kluster_search_also(KlusterConflictCheck *check, Oid index);
 extern bool kluster_searches_others(const KlusterConflictCheck *check);
@@ -41,6 +47,9 @@ extern bool kluster_searches_others(const KlusterConflictCheck *check);
 extern TupleTableSlot *
 kluster_find_in_partition(KlusterConflictCheck *check, Oid index, const KlusterIndexRow *row,
 						  const char *locking, bool reads_all);
+
+/* Right after that has found a row: raises the error if the transaction has a snapshot, and the row has changed since. */
+extern void kluster_require_found_in_snapshot(const KlusterConflictCheck *check);
 
 extern void kluster_clear_conflict_check(KlusterConflictCheck *check);
 

@@ -294,7 +294,7 @@ kluster_refuse_with_pending(Oid relid, const char *command)
 		if (entry->checked_in == 0 && entry->check->changed == relid)
 			ereport(ERROR, (errcode(ERRCODE_OBJECT_IN_USE),
 							errmsg("cannot %s \"%s\" because it has pending trigger events", command,
-								   get_rel_name(relid))));
+								   kluster_whole_name(relid))));
 	}
 }
 

@@ -73,8 +73,10 @@ kluster_raise_for_table(void)
 {
 	ErrorData *error;
 
-	/* After other errors the catalogs may not be readable. */
-	if (ERRCODE_TO_CATEGORY(geterrcode()) != ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION || !IsTransactionState())
+	/* After other errors the catalogs may not be readable. The second is for a deferrable arbiter. */
+	if ((ERRCODE_TO_CATEGORY(geterrcode()) != ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION &&
+		 geterrcode() != ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE) ||
+		!IsTransactionState())
 		PG_RE_THROW();
 	MemoryContextSwitchTo(CurTransactionContext);
 	error = CopyErrorData();
@@ -113,6 +115,9 @@ kluster_call_for_table(FunctionCallInfo call, Oid table)
 	map = convert_tuples_by_name(columns, RelationGetDescr(shown.tg_relation));
 	show_row(&shown.tg_trigtuple, &shown.tg_trigslot, map, shown.tg_relation);
 	show_row(&shown.tg_newtuple, &shown.tg_newslot, map, shown.tg_relation);
+	if (map != NULL)
+		shown.tg_updatedcols =
+			execute_attr_map_cols(map->attrMap, unconstify(Bitmapset *, own->tg_updatedcols));
 	call->context = (Node *) &shown;
 	result = (HeapTuple) DatumGetPointer(FunctionCallInvoke(call));
 	call->context = (Node *) own;

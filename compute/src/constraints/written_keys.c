@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
@@ -123,6 +124,28 @@ typedef struct Batch
 	int rows;
 } Batch;
 
+/* The search for a list also meets the locks of neighbouring values. Above READ COMMITTED, to follow that up would lock gaps. */
+static void
+ask_for_each_value(KlusterKeyProbe *probe)
+{
+	List *singles = NIL;
+	ListCell *cell;
+
+	for (int i = 0; i < list_length(probe->rows); i++)
+	{
+		KlusterKeyProbe *single = palloc(sizeof(KlusterKeyProbe));
+
+		*single = (KlusterKeyProbe){probe->global, list_make1(list_nth(probe->rows, i)),
+									list_make1_oid(list_nth_oid(probe->homes, i))};
+		singles = lappend(singles, single);
+	}
+	kluster_probe_keys(singles, " FOR SHARE");
+	probe->doubts = NIL;
+	foreach(cell, singles)
+		probe->doubts =
+			list_concat_unique_oid(probe->doubts, ((const KlusterKeyProbe *) lfirst(cell))->doubts);
+}
+
 static void
 ask(Batch *batch)
 {
@@ -132,6 +155,9 @@ ask(Batch *batch)
 	ListCell *doubt;
 
 	kluster_probe_keys(batch->probes, " FOR SHARE");
+	foreach(probe, IsolationUsesXactSnapshot() ? batch->probes : NIL)
+		if (((const KlusterKeyProbe *) lfirst(probe))->has_met_lock)
+			ask_for_each_value(lfirst(probe));
 	forboth(probe, batch->probes, owners, batch->owners)
 		foreach(owner, (List *) lfirst(owners))
 			foreach(doubt, ((const KlusterKeyProbe *) lfirst(probe))->doubts)

@@ -219,3 +219,11 @@ kluster_manages_parts(void)
 	return application_name != NULL && strncmp(application_name, MANAGER, strlen(MANAGER)) == 0 &&
 		   superuser_arg(GetSessionUserId());
 }
+
+char *
+kluster_whole_name(Oid relid)
+{
+	Oid table = kluster_table_of_part(relid);
+
+	return get_rel_name(OidIsValid(table) ? table : relid);
+}

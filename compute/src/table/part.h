@@ -20,6 +20,9 @@ extern void kluster_mark_as_part(Oid table, Oid partition);
 /* InvalidOid if the relation is no part. */
 extern Oid kluster_table_of_part(Oid relid);
 
+/* For messages: the name of the relation, or of its table if it is a part. */
+extern char *kluster_whole_name(Oid relid);
+
 /* Their OIDs; takes no locks. NIL for any other relation. */
 extern List *kluster_table_parts(Oid relid);
 

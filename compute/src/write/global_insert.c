@@ -12,7 +12,6 @@
 #include "constraints/global_probe.h"
 #include "constraints/violation.h"
 #include "constraints/written_keys.h"
-#include "read/snapshot_rows.h"
 #include "remote/transactions/isolation.h"
 #include "write/global_insert.h"
 #include "write/sending/targets.h"
@@ -50,8 +49,10 @@ has_one_row(const KlusterModify *modify, const ModifyTable *plan)
 void
 kluster_prepare_global_keys(KlusterModify *modify, const ModifyTable *plan)
 {
-	bool settles = (modify->conflicts != NULL || has_one_row(modify, plan)) &&
-				   modify->table->shard != KLUSTER_ALL_SHARDS;
+	/* COPY runs its AFTER triggers before it tells of its end. */
+	bool settles =
+		(modify->conflicts != NULL || has_one_row(modify, plan) || (plan == NULL && modify->has_triggers)) &&
+		modify->table->shard != KLUSTER_ALL_SHARDS;
 	int arbiters = 0;
 	ListCell *cell;
 
@@ -140,9 +141,8 @@ kluster_find_rival(KlusterModify *modify, TupleTableSlot *row)
 		TupleTableSlot *found = modify->upsert != NULL ? read_rival(modify, lfirst(cell), "")
 													   : await_rival(modify, lfirst(cell), " FOR SHARE");
 
-		if (found != NULL && modify->upsert == NULL && kluster_uses_snapshots() &&
-			read_rival(modify, lfirst(cell), "") == NULL)
-			kluster_raise_concurrent_update();
+		if (found != NULL && modify->upsert == NULL)
+			kluster_require_found_in_snapshot(((const Search *) lfirst(cell))->written->check);
 		if (found != NULL)
 			return found;
 	}
@@ -155,6 +155,7 @@ raise_duplicate(const KlusterModify *modify, const Search *search)
 	Relation index = index_open(search->written->key->index, AccessShareLock);
 	const KlusterIndexRow *values = linitial(search->probe.rows);
 
+	kluster_before_duplicate_error(modify->rival->tts_tableOid);
 	kluster_raise_duplicate(modify->relation, index,
 							BuildIndexValueDescription(index, values->values, values->nulls));
 }
@@ -183,8 +184,7 @@ kluster_keep_new_row(KlusterModify *modify, TupleTableSlot *row, int attempt)
 			continue;
 		if (!is_arbiter(modify, search->written->key))
 			raise_duplicate(modify, search);
-		if (kluster_uses_snapshots() && read_rival(modify, search, "") == NULL)
-			kluster_raise_concurrent_update();
+		kluster_require_found_in_snapshot(search->written->check);
 		if (!gives_way)
 			kluster_take_back_change(modify->table->shard);
 		return false;

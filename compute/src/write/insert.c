@@ -9,6 +9,7 @@
 #include "catalog/index.h"
 #include "catalog/partition.h"
 #include "executor/executor.h"
+#include "nodes/makefuncs.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -267,6 +268,19 @@ kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *
 		start_text(modify, &modify->claim, "INSERT INTO ");
 }
 
+/* After a BEFORE trigger, COPY would refuse a row that belongs into another part. So it gets bounds that accept every row. */
+static void
+swap_bounds(ResultRelInfo *target)
+{
+	KlusterModify *modify = kluster_inserter(target);
+	ExprState *shown = target->ri_PartitionCheckExpr;
+
+	if (!modify->hides_bounds)
+		return;
+	target->ri_PartitionCheckExpr = modify->other_bounds;
+	modify->other_bounds = shown;
+}
+
 /* For rows that are inserted through a partitioned table or by COPY. */
 void
 kluster_begin_insert(ModifyTableState *state, ResultRelInfo *target)
@@ -288,6 +302,11 @@ kluster_begin_insert(ModifyTableState *state, ResultRelInfo *target)
 		target->ri_FdwState = modify;
 	else
 		((KlusterModify *) target->ri_FdwState)->inserter = modify;
+	modify->hides_bounds = plan == NULL && target->ri_RootResultRelInfo != NULL &&
+						   target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_insert_before_row;
+	if (modify->hides_bounds)
+		modify->other_bounds = ExecPrepareCheck(list_make1(makeBoolConst(true, false)), modify->estate);
+	swap_bounds(target);
 	MemoryContextSwitchTo(caller);
 }
 
@@ -708,14 +727,16 @@ store_in_right_part(EState *estate, ResultRelInfo *target, TupleTableSlot *slot)
 	part = kluster_other_part(modify->owner, target, &row);
 	if (part == NULL)
 		return store_row(estate, target, slot);
+	kluster_inserter(part)->moved_to = RelationGetRelid(part->ri_RelationDesc);
 	stored = store_row(estate, part, row);
+	kluster_return_from(modify, target, kluster_inserter(part)->moved_to);
 	if (modify->upsert != NULL && modify->upsert->has_insert_triggers)
 		target->ri_TrigDesc->trig_insert_after_row = stored == row;
 	if (stored == NULL)
 		return NULL;
 	kluster_note_stored(kluster_inserter(part), stored);
 	caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(estate));
-	stored = stored == row ? slot : kluster_row_for(target, stored);
+	stored = stored == row ? slot : kluster_row_for(target, RelationGetDescr(part->ri_RelationDesc), stored);
 	MemoryContextSwitchTo(caller);
 	return stored;
 }
@@ -723,9 +744,13 @@ store_in_right_part(EState *estate, ResultRelInfo *target, TupleTableSlot *slot)
 TupleTableSlot *
 kluster_insert(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, TupleTableSlot *plan_slot)
 {
-	TupleTableSlot *stored = store_in_right_part(estate, target, slot);
+	TupleTableSlot *stored;
 	TupleTableSlot *returned;
 
+	kluster_inserter(target)->moved_to = InvalidOid;
+	swap_bounds(target);
+	stored = store_in_right_part(estate, target, slot);
+	swap_bounds(target);
 	kluster_inserter(target)->proposal = NULL;
 	if (stored != NULL)
 		kluster_note_stored(kluster_inserter(target), stored);

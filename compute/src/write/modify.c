@@ -31,6 +31,7 @@
 #include "read/joins/explain_work.h"
 #include "read/deparse.h"
 #include "write/inner_changes.h"
+#include "write/keys/key_order.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
 #include "base/quote.h"
@@ -331,6 +332,18 @@ log_references(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pla
 	kluster_log_change(logs, &before, after);
 }
 
+static void
+check_key_order(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *after)
+{
+	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
+
+	if (!kluster_has_inner_changes(modify))
+		kluster_check_key_order(modify->estate, modify->written_keys, target->ri_oldTupleSlot, after,
+								KLUSTER_ORDER_OF_VALUES |
+									(kluster_is_referenced(modify->references) ? KLUSTER_REAL_ORDER : 0));
+	MemoryContextSwitchTo(caller);
+}
+
 /* `row`: the copy of `slot` for the other part. PostgreSQL fires the triggers for UPDATE. */
 static TupleTableSlot *
 move_to_part(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot, TupleTableSlot *plan_slot,
@@ -342,6 +355,7 @@ move_to_part(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot,
 		before = kluster_former_row(modify, target, plan_slot);
 	if (!change_row(modify, target, plan_slot, NULL))
 		return NULL;
+	check_key_order(modify, target, slot);
 	kluster_queue_early_triggers(modify->early, modify->owner, target, &before, slot);
 	kluster_store_updated(modify, target, part, row);
 	kluster_capture_change(modify, target, plan_slot, slot);
@@ -396,6 +410,7 @@ check_indexes(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan
 		kluster_pass_guards(modify->guards, after, changed, modify->estate);
 	if (!kluster_has_inner_changes(modify))
 		kluster_check_former_keys(modify->written_keys, target->ri_oldTupleSlot, changed);
+	check_key_order(modify, target, after);
 	kluster_add_changed_keys(modify->written_keys, after, changed);
 	MemoryContextSwitchTo(caller);
 }

@@ -70,6 +70,8 @@ typedef struct KlusterModify
 		*inserter; /* for rows that UPDATE moves into this table while it also updates it; NULL: none */
 	struct KlusterModify *mover; /* the same for the rows of ON CONFLICT DO UPDATE */
 	bool returns_header;		 /* kluster_returns_header() */
+	bool hides_bounds;			 /* of its partition from COPY (insert.c) */
+	ExprState *other_bounds;
 	bool scans_started;
 	bool defers;			  /* changes wait for the end of the statement (deferral.h) */
 	bool has_triggers;		  /* they may look at the table, so new rows are not collected */

@@ -54,32 +54,32 @@ kluster_end_routing(ModifyTableState *state)
 }
 
 TupleTableSlot *
-kluster_row_for(const ResultRelInfo *target, TupleTableSlot *row)
+kluster_row_for(const ResultRelInfo *target, TupleDesc from, TupleTableSlot *row)
 {
 	TupleDesc columns = RelationGetDescr(target->ri_RelationDesc);
 	TupleTableSlot *copy = MakeSingleTupleTableSlot(CreateTupleDescCopy(columns), &TTSOpsHeapTuple);
 
-	(void) execute_attr_map_slot(kluster_map_columns(row->tts_tupleDescriptor, columns), row, copy);
+	(void) execute_attr_map_slot(kluster_map_columns(from, columns), row, copy);
 	ExecMaterializeSlot(copy);
 	copy->tts_tableOid = RelationGetRelid(target->ri_RelationDesc);
 	return copy;
 }
 
 ResultRelInfo *
-kluster_route_row(ModifyTableState *state, TupleTableSlot **row)
+kluster_route_row(ModifyTableState *state, TupleDesc from, TupleTableSlot **row)
 {
 	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(state->ps.state));
 	ResultRelInfo *partition;
 
 	prepare_routing(state);
 	partition = ExecFindPartition(state, state->rootResultRelInfo, state->mt_partition_tuple_routing,
-								  kluster_row_for(state->rootResultRelInfo, *row), state->ps.state);
+								  kluster_row_for(state->rootResultRelInfo, from, *row), state->ps.state);
 	if (partition->ri_FdwRoutine == NULL || partition->ri_FdwRoutine->ExecForeignInsert != kluster_insert)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("UPDATE cannot move a row into \"%s\", which is not on a shard",
 							   RelationGetRelationName(partition->ri_RelationDesc)),
 						errhint("Delete the row and insert it again.")));
-	*row = kluster_row_for(partition, *row);
+	*row = kluster_row_for(partition, from, *row);
 	MemoryContextSwitchTo(caller);
 	return partition;
 }
@@ -97,7 +97,7 @@ kluster_other_part(ModifyTableState *state, ResultRelInfo *target, TupleTableSlo
 	table = kluster_table_of_part(RelationGetRelid(target->ri_RelationDesc));
 	if (!OidIsValid(table))
 		return NULL;
-	partition = kluster_route_row(state, &routed);
+	partition = kluster_route_row(state, RelationGetDescr(target->ri_RelationDesc), &routed);
 	if (kluster_table_of_part(RelationGetRelid(partition->ri_RelationDesc)) != table)
 		return NULL;
 	*row = routed;
@@ -141,12 +141,14 @@ project(ExprState *state, ExprContext *context, bool *is_null)
 	return ExecEvalExpr(returning->original, context, is_null);
 }
 
-static void
-take_returning(const KlusterModify *modify, ResultRelInfo *target)
+void
+kluster_return_from(KlusterModify *modify, ResultRelInfo *target, Oid partition)
 {
 	Returning *returning;
 
-	if (target->ri_projectReturning->pi_state.evalfunc == project)
+	modify->moved_to = partition;
+	if (!OidIsValid(partition) || target->ri_projectReturning == NULL ||
+		target->ri_projectReturning->pi_state.evalfunc == project)
 		return;
 	returning = MemoryContextAlloc(modify->estate->es_query_cxt, sizeof(Returning));
 	returning->projection = *target->ri_projectReturning;
@@ -186,9 +188,7 @@ kluster_store_updated(KlusterModify *modify, ResultRelInfo *target, ResultRelInf
 		pass_birth(inserter, modify->candidates->locker, modify->identity->locked);
 	kluster_check_new_row(inserter, part, row);
 	store_without_triggers(inserter, part, row);
-	modify->moved_to = RelationGetRelid(part->ri_RelationDesc);
-	if (target->ri_projectReturning != NULL)
-		take_returning(modify, target);
+	kluster_return_from(modify, target, RelationGetRelid(part->ri_RelationDesc));
 }
 
 /* The state of the part itself would skip or update a duplicate. */
@@ -236,20 +236,19 @@ bool
 kluster_store_moved(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
 {
 	TupleTableSlot *stored = row;
-	ResultRelInfo *partition = kluster_route_row(modify->state, &stored);
+	ResultRelInfo *partition =
+		kluster_route_row(modify->state, RelationGetDescr(target->ri_RelationDesc), &stored);
 	MemoryContext caller;
 
 	if (modify->candidates != NULL)
 		pass_birth(kluster_inserter(partition), modify->candidates->locker, modify->identity->locked);
 	if (!insert(modify->estate, partition, stored))
 		return false;
-	modify->moved_to = RelationGetRelid(partition->ri_RelationDesc);
-	if (target->ri_projectReturning != NULL)
-		take_returning(modify, target);
+	kluster_return_from(modify, target, RelationGetRelid(partition->ri_RelationDesc));
 
 	/* Triggers of its new partition may have changed it. */
 	caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
-	ExecCopySlot(row, kluster_row_for(target, stored));
+	ExecCopySlot(row, kluster_row_for(target, RelationGetDescr(partition->ri_RelationDesc), stored));
 	MemoryContextSwitchTo(caller);
 	return true;
 }

@@ -40,6 +40,7 @@
 #include "constraints/reference_log.h"
 #include "write/global_insert.h"
 #include "write/inner_changes.h"
+#include "write/keys/key_order.h"
 #include "write/proposal.h"
 #include "write/row_movement.h"
 #include "write/stored_row.h"
@@ -281,7 +282,12 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	/* In PostgreSQL that row would conflict with this one when its turn has come. */
 	if (modify->proposal != NULL && kluster_is_stored_later(modify->proposal, after))
 		raise_second_time();
+	/* Its rows have an order, that of the proposals. */
+	kluster_check_key_order(modify->estate, kluster_has_inner_changes(modify) ? NIL : modify->written_keys,
+							set->oc_Existing, after, KLUSTER_REAL_ORDER);
 	collect_update(modify, existing, set->oc_Existing, after, destination);
+	if (destination.part != NULL)
+		kluster_return_from(modify, target, RelationGetRelid(destination.part->ri_RelationDesc));
 	kluster_capture_upsert(modify, target, before, after);
 	kluster_queue_early_triggers(modify->early, modify->owner, target, before, after);
 	if (destination.part == NULL)
@@ -307,9 +313,10 @@ update_rival(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *propo
 	if (!list_member_oid(get_partition_ancestors(rival->tts_tableOid), root))
 		kluster_raise_duplicate(modify->relation, index_open(linitial_oid(modify->arbiters), AccessShareLock),
 								NULL);
-	partition = kluster_route_row(modify->owner, &rival);
+	partition = kluster_route_row(modify->owner, rival->tts_tupleDescriptor, &rival);
 	other = partition->ri_FdwState;
-	proposed = kluster_row_for(partition, proposed);
+	proposed = kluster_row_for(partition, RelationGetDescr(modify->relation), proposed);
+	other->moved_to = RelationGetRelid(other->relation);
 	kluster_before_change(other);
 	existing = find_existing(other, proposed, true);
 	if (existing == NULL)
@@ -318,7 +325,8 @@ update_rival(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *propo
 	if (*result == NULL)
 		return true;
 	kluster_note_stored(other, *result);
-	*result = kluster_row_for(target, *result);
+	*result = kluster_row_for(target, RelationGetDescr(other->relation), *result);
+	kluster_return_from(modify, target, other->moved_to);
 	return true;
 }
 

@@ -1,4 +1,7 @@
+import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
 import { DatabaseError, type Client } from 'pg';
+import { from as copyFrom } from 'pg-copy-streams';
 import { beforeAll, expect, test } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { besideEarlierNode } from '../../support/earlier-node.ts';
@@ -216,6 +219,22 @@ test('a temporary table that inherits from it on another compute node ends with 
   await one.query('ALTER TABLE base SET (distribute_by = a)');
   expect(await outcome(await other.session(), 'TABLE base')).toEqual([[1]]);
   await expect(heir.query('SELECT 1')).rejects.toThrow();
+});
+
+test('COPY follows a trigger into another partition, and checks global keys before AFTER triggers', async () => {
+  await one.query(`CREATE TABLE loaded (id int PRIMARY KEY, k int) WITH (distribute_by = k, partitions = 3);
+    CREATE FUNCTION shift() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.k := NEW.k + 1; RETURN NEW; END';
+    CREATE FUNCTION sweep() RETURNS trigger LANGUAGE plpgsql AS
+      'BEGIN DELETE FROM loaded WHERE id = NEW.id AND k <> NEW.k; RETURN NULL; END';
+    CREATE TRIGGER shift BEFORE INSERT ON loaded FOR EACH ROW EXECUTE FUNCTION shift();
+    CREATE TRIGGER sweep AFTER INSERT ON loaded FOR EACH ROW EXECUTE FUNCTION sweep()`);
+  const load = (text: string) =>
+    pipeline(Readable.from([text]), one.query(copyFrom('COPY loaded FROM STDIN CSV')));
+  await load('1,1\n2,2\n3,3\n4,4\n');
+  for (const k of [2, 3, 4])
+    await expect(load(`1,${String(k)}\n`)).rejects.toMatchObject({ constraint: 'loaded_pkey' });
+  for (const k of [2, 3, 4, 5])
+    expect(await outcome(one, `SELECT id FROM loaded WHERE k = ${String(k)}`)).toEqual([[k - 1]]);
 });
 
 test('what cannot be distributed is refused, with the reason', async () => {

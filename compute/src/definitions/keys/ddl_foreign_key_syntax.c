@@ -18,6 +18,7 @@
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
 #include "table/table_shape.h"
+#include "table/part.h"
 
 bool
 kluster_is_timing(const Constraint *constraint)
@@ -173,10 +174,10 @@ check_referencing(Oid relid, const List *truncated)
 			!list_member_oid(truncated, key->relid))
 			ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 							errmsg("cannot truncate a table referenced in a foreign key constraint"),
-							errdetail("Table \"%s\" references \"%s\".", get_rel_name(key->relid),
-									  get_rel_name(relid)),
+							errdetail("Table \"%s\" references \"%s\".", kluster_whole_name(key->relid),
+									  kluster_whole_name(relid)),
 							errhint("Truncate table \"%s\" at the same time, or use TRUNCATE ... CASCADE.",
-									get_rel_name(key->relid))));
+									kluster_whole_name(key->relid))));
 	}
 }
 

@@ -1,0 +1,95 @@
+-- case: upsert-swaps-columns
+create table t (id int primary key, k int, a int, b int); insert into t values (1, 1, 0, 0); create table s (id int, k int, b int, a int); insert into s values (1, 2, 10, 20)
+K: alter table t set (distribute_by = k, partitions = 3)
+insert into t select * from (select id, k, sum(b)::int as b, sum(a)::int as a from s group by id, k offset 0) x where a > 0 on conflict (id) do update set a = excluded.a, b = excluded.b
+select * from t
+
+-- case: trigger-swaps-columns
+create table t (id int primary key, k int, a int, b int); create table s (id int, k int, b int, a int); insert into s values (1, 1, 10, 20)
+K: alter table t set (distribute_by = k, partitions = 3)
+create function b() returns trigger language plpgsql as $$ begin new.k := new.k + 1; return new; end $$; create trigger b before insert on t for each row execute function b()
+insert into t select * from (select id, k, sum(b)::int as b, sum(a)::int as a from s group by id, k offset 0) x where a > 0
+select * from t
+
+-- case: shift-with-cascade-in-one-statement
+create table t (id int primary key, k int); insert into t values (1, 2), (2, 1); create table c (n int primary key, t int references t on update cascade); insert into c values (1, 1), (2, 2)
+K: alter table t set (distribute_by = k, partitions = 3)
+update t set id = id + 1
+select n, k from c join t on t.id = c.t order by n
+
+-- case: names-of-parts
+create table t (k int primary key, u int unique deferrable initially deferred); create table c (k int references t); insert into t values (1, 1)
+K: alter table t set (distribute_by = k, partitions = 3)
+create function failure(statement text) returns text language plpgsql as $$ declare m text; d text; t text; c text; begin execute statement; return 'none'; exception when others then get stacked diagnostics m = message_text, d = pg_exception_detail, t = table_name, c = constraint_name; return concat_ws('|', m, d, t, c); end $$
+select failure('insert into t values (2, 1) on conflict (u) do nothing')
+select failure('insert into t values (2, 1); alter table t add n int')
+select failure('truncate t')
+
+-- case: tsvector-trigger-after-dropped-column
+create table t (x int, k int primary key, body text, v tsvector); alter table t drop x; create trigger v before insert or update on t for each row execute function tsvector_update_trigger(v, 'pg_catalog.simple', body); insert into t values (1, 'old')
+K: alter table t set (distribute_by = k, partitions = 3)
+update t set body = 'new'
+select * from t
+
+-- case: values-upsert-other-partition
+create table t (id int primary key, k int); insert into t values (1, 1)
+K: alter table t set (distribute_by = k, partitions = 3)
+insert into t values (1, 2), (2, 2) on conflict (id) do update set k = excluded.k
+
+-- case: values-trigger-sets-key
+create table t (id int primary key, k int)
+K: alter table t set (distribute_by = k, partitions = 3)
+create function b() returns trigger language plpgsql as $$ begin new.k := new.k + 1; return new; end $$; create trigger b before insert on t for each row execute function b()
+insert into t values (1, 1), (2, 2)
+
+-- case: repeatable-read-do-nothing
+create table t (id int primary key, k int, n int); insert into t values (1, 1, 0)
+K: alter table t set (distribute_by = k, partitions = 3)
+begin isolation level repeatable read; select count(*) from t
+B: update t set n = 1
+insert into t values (1, 3, 1) on conflict do nothing
+rollback
+
+-- case: repeatable-read-second-insert
+create table t (k int primary key, u int unique)
+K: alter table t set (distribute_by = k, partitions = 3)
+begin isolation level repeatable read; insert into t values (1, 1), (2, 2), (3, 3)
+B: insert into t values (5, 50) -- at once
+commit
+
+-- case: swap-with-cascade
+create table t (id int primary key, k int); insert into t values (1, 1), (2, 2); create table c (n int primary key, t int references t on update cascade); insert into c values (1, 1), (2, 2)
+K: alter table t set (distribute_by = k, partitions = 3)
+update t set id = 3 - id
+select n, k from c join t on t.id = c.t order by n
+
+-- case: swap-plain
+create table t (k int primary key, u int unique); insert into t values (1, 1), (2, 2)
+K: alter table t set (distribute_by = k, partitions = 3)
+update t set u = 3 - u
+select * from t order by k
+
+-- case: serializable-duplicate
+create table t (k int primary key, u int unique)
+K: alter table t set (distribute_by = k, partitions = 3)
+begin isolation level serializable; select * from t where u = 1
+B: begin isolation level serializable; select * from t where u = 1; insert into t values (1, 1); commit
+insert into t values (2, 1)
+rollback
+
+-- case: returning-tableoid
+create table t (id int primary key, k int, n int); insert into t values (1, 1)
+K: alter table t set (distribute_by = k, partitions = 3)
+create temp table o (o oid)
+with r as (insert into t values (1, 2) on conflict (id) do update set n = 1 returning tableoid) insert into o select * from r
+select o = (select tableoid from t) from o
+truncate o; with r as (insert into t values (1, 1) on conflict (id) do update set k = 3 returning tableoid) insert into o select * from r
+select o = (select tableoid from t) from o
+
+-- case: shifts-go-by-the-former-values
+create table t (k int primary key, u int unique); insert into t select g, g from generate_series(1, 3) g
+K: alter table t set (distribute_by = k, partitions = 3)
+update t set u = u + 1
+update t set u = u - 1
+update t set u = u + 3, k = k + 1000
+select * from t order by k
