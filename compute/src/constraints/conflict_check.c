@@ -353,10 +353,9 @@ raise_violation(const Portion *portion, int number)
 	Relation index = index_open(portion->check->own->index, AccessShareLock);
 	char *key = BuildIndexValueDescription(index, portion->rows[number].values, portion->rows[number].nulls);
 	KlusterIndexRow other;
-	ListCell *cell;
 
-	for_each_from(cell, portion->check->searched_places, 1)
-		kluster_before_duplicate_error(IndexGetRelation(((const Place *) lfirst(cell))->index, false));
+	if (kluster_searches_others(portion->check))
+		kluster_before_duplicate_error(InvalidOid);
 	if (is_unique(portion->check))
 		kluster_raise_duplicate(relation, index, key);
 	other = row_of(portion->check, portion->outcomes[number].other);

@@ -155,7 +155,7 @@ raise_duplicate(const KlusterModify *modify, const Search *search)
 	Relation index = index_open(search->written->key->index, AccessShareLock);
 	const KlusterIndexRow *values = linitial(search->probe.rows);
 
-	kluster_before_duplicate_error(modify->rival->tts_tableOid);
+	kluster_before_duplicate_error(InvalidOid);
 	kluster_raise_duplicate(modify->relation, index,
 							BuildIndexValueDescription(index, values->values, values->nulls));
 }

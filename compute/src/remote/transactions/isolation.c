@@ -427,6 +427,8 @@ kluster_before_write(const KlusterWrite *write)
 static KlusterProof
 after_duplicate(const void *argument)
 {
+	if (!OidIsValid(*(const Oid *) argument))
+		return kluster_prove_reads(NULL);
 	return kluster_are_lists_current(*(const Oid *) argument, READS_BEFORE_DUPLICATE) ? KLUSTER_PROVED
 																					  : KLUSTER_OUTDATED;
 }

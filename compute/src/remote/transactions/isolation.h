@@ -76,7 +76,7 @@ typedef struct KlusterWrite
 /* Call it before the change is sent. */
 extern void kluster_before_write(const KlusterWrite *write);
 
-/* Raises a serialization failure instead, if the transaction may have seen that the key was free. */
+/* Raises a serialization failure instead, if the transaction may have seen that the key was free. InvalidOid: the duplicate is in a table that was not written. */
 extern void kluster_before_duplicate_error(Oid relid);
 
 /* Goes on with locks instead of snapshots. Raises an error if rows that were read have changed. */
