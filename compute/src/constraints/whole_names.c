@@ -16,6 +16,7 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "base/caught.h"
 #include "constraints/whole_names.h"
 #include "table/part.h"
 
@@ -80,7 +81,7 @@ kluster_raise_for_table(void)
 		PG_RE_THROW();
 	MemoryContextSwitchTo(CurTransactionContext);
 	error = CopyErrorData();
-	FlushErrorState();
+	kluster_dismiss_error(InterruptHoldoffCount);
 	rename_part(error);
 	ReThrowError(error);
 }
