@@ -87,7 +87,7 @@
 #include "read/locking/row_mark.h"
 #include "read/own_changes.h"
 #include "read/partitions/combine.h"
-#include "read/partitions/merge.h"
+#include "read/partitions/siblings.h"
 #include "read/routing/placeholder.h"
 #include "read/row_security.h"
 #include "read/scan.h"
@@ -367,7 +367,6 @@ start_plan(QueryDesc *query, int flags)
 	if (calls.volatiles > 0 || query->plannedstmt->hasModifyingCTE)
 		kluster_await_parameters(query->estate);
 	kluster_start_meters(query);
-	kluster_find_merges(query->planstate);
 
 	/* A volatile function could tell that rows were read before their turn. */
 	if (calls.volatiles == 0)
@@ -375,6 +374,9 @@ start_plan(QueryDesc *query, int flags)
 
 	/* After the lookups, which read the inputs of some nodes. The keys must come from their results. */
 	kluster_start_key_filters(query, flags);
+
+	/* After these two, whose scans have requests of their own. */
+	kluster_find_siblings(query);
 	kluster_start_writer(query, calls);
 	kluster_start_cursor(query, calls);
 	has_opened_cursor |= kluster_opens_cursor();

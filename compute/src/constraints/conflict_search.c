@@ -18,6 +18,7 @@
 #include "table/keys/overflow.h"
 #include "table/mirrors.h"
 #include "table/options.h"
+#include "table/row_stamps.h"
 #include "table/table_connection.h"
 #include "table/table_shape.h"
 #include "types/value.h"
@@ -200,14 +201,17 @@ select_text(const KlusterConflictSearch *search)
 
 /*
  * Names the index, because MySQL would read a small table without it, and wait for rows with other values that other
- * transactions have written.
+ * transactions have written. It would also read all of a small index that has the needed columns, so a search of the primary key needs one more.
  */
 static char *
 from_text(const KlusterConflictSearch *search, const char *index)
 {
-	return index == NULL
-			   ? psprintf(" FROM %s", search->side.table)
-			   : psprintf(" FROM %s FORCE INDEX (%s) WHERE ", search->side.table, kluster_identifier(index));
+	if (index == NULL)
+		return psprintf(" FROM %s", search->side.table);
+	return psprintf(" FROM %s FORCE INDEX (%s) WHERE %s", search->side.table, kluster_identifier(index),
+					strcmp(index, "PRIMARY") == 0 && kluster_table(search->relid)->has_stamps
+						? KLUSTER_ROW_VERSION " IS NOT NULL AND "
+						: "");
 }
 
 static Bitmapset *

@@ -11,6 +11,7 @@
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
+#include "utils/partcache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
@@ -18,10 +19,15 @@
 #include "constraints/key_text.h"
 #include "constraints/reference_end.h"
 #include "read/locking/lock_text.h"
+#include "read/partitions/together.h"
 #include "read/routing/key_values.h"
+#include "read/row_digest.h"
 #include "read/snapshot_rows.h"
+#include "remote/connections/level.h"
+#include "remote/transactions/isolation.h"
 #include "table/keys/key_form.h"
 #include "table/keys/overflow.h"
+#include "table/mirrors.h"
 #include "table/table_shape.h"
 
 typedef struct Place
@@ -111,6 +117,7 @@ equalities(const KlusterReference *reference, const KlusterKeyRow *row)
 	return conditions;
 }
 
+/* `row`: NULL for all partitions. */
 static List *
 add_tables(List *tables, const KlusterReference *reference, const KlusterKeyRow *row, Oid relid)
 {
@@ -119,10 +126,11 @@ add_tables(List *tables, const KlusterReference *reference, const KlusterKeyRow 
 
 	if (table->rd_rel->relkind != RELKIND_PARTITIONED_TABLE)
 		tables = lappend_oid(tables, relid);
-	else if (kluster_only_partition(table, other_table(reference), 1, equalities(reference, row),
+	else if (row != NULL &&
+			 kluster_only_partition(table, other_table(reference), 1, equalities(reference, row),
 									&(KlusterParameters){NULL}, &only) == KLUSTER_CONFINED)
 		tables = add_tables(tables, reference, row, only);
-	else if (reference->at_referenced)
+	else if (reference->at_referenced || row == NULL)
 	{
 		PartitionDesc partitions = RelationGetPartitionDesc(table, true);
 
@@ -213,17 +221,21 @@ read_end(const KlusterReference *reference, Oid relid)
 	const KlusterForeignKeyEntry *key = reference->key;
 	KlusterKeyEnd end = {0};
 	Bitmapset *columns = NULL;
+	StringInfoData fields;
 
 	if (!kluster_is_managed(relid) || !kluster_is_compared_by_shard(key))
 		return NULL;
 	end.shard = kluster_table(relid)->shard;
 	end.table = psprintf("%s AS s", kluster_key_side(relid, NULL, 0).table);
+	initStringInfo(&fields);
 	for (int i = 0; i < key->count; i++)
 	{
 		AttrNumber above = column_at(key, !reference->at_referenced, i)->varattno;
 		AttrNumber column = get_attnum(relid, get_attname(other_table(reference), above, false));
 
 		columns = bms_add_member(columns, column);
+		appendStringInfoString(&fields, i == 0 ? "" : ", ");
+		kluster_append_whole_column(&fields, relid, column, "s");
 		end.columns[i] = MemoryContextStrdup(context, kluster_identifier(kluster_column_name(relid, column)));
 		end.codecs[i] = codec_of(reference, i, kluster_longest_value(relid, column));
 		if (end.codecs[i] == NULL)
@@ -232,6 +244,7 @@ read_end(const KlusterReference *reference, Oid relid)
 	if (!reference->at_referenced && !add_lock(&end, key, relid, columns))
 		return NULL;
 	end.table = MemoryContextStrdup(context, end.table);
+	end.fields = MemoryContextStrdup(context, fields.data);
 	return memcpy(MemoryContextAlloc(context, sizeof(end)), &end, sizeof(end));
 }
 
@@ -250,4 +263,214 @@ kluster_key_end(const KlusterReference *reference, Oid relid)
 	end = read_end(reference, relid);
 	((Entry *) hash_search(cache, &place, HASH_ENTER, NULL))->end = end;
 	return end;
+}
+
+List *
+kluster_add_key_literals(List *literals, const KlusterKeyEnd *end, int width, const KlusterKeyRow *row)
+{
+	StringInfoData text;
+
+	initStringInfo(&text);
+	for (int i = 0; i < width; i++)
+	{
+		kluster_append_value(&text, end->codecs[i], row->values[i]);
+		literals = lappend(literals, pstrdup(text.data));
+		resetStringInfo(&text);
+	}
+	pfree(text.data);
+	return literals;
+}
+
+/* Without a list the shard can keep the statement prepared. */
+void
+kluster_append_key_rows(StringInfo sql, const KlusterKeyEnd *end, int width, const List *literals,
+						bool as_range)
+{
+	int count = list_length(literals);
+
+	appendStringInfo(sql, " FROM %s WHERE ", end->table);
+	if (count == width)
+	{
+		for (int i = 0; i < width; i++)
+			appendStringInfo(sql, as_range ? "%1$s%2$s >= %3$s AND %2$s <= %3$s" : "%s%s = %s",
+							 i == 0 ? "" : " AND ", end->columns[i], (char *) list_nth(literals, i));
+		return;
+	}
+	for (int i = 0; i < width; i++)
+		appendStringInfo(sql, "%c%s", i == 0 ? '(' : ',', end->columns[i]);
+	for (int i = 0; i < count; i++)
+		appendStringInfo(sql, "%s%s",
+						 i == 0			  ? ") IN (("
+						 : i % width == 0 ? "),("
+										  : ",",
+						 (char *) list_nth(literals, i));
+	appendStringInfoString(sql, "))");
+}
+
+static bool
+is_divided_alike(Relation one, Relation other)
+{
+	PartitionKey keys[2] = {RelationGetPartitionKey(one), RelationGetPartitionKey(other)};
+	bool is = keys[1] != NULL && keys[0]->strategy == PARTITION_STRATEGY_HASH &&
+			  keys[1]->strategy == PARTITION_STRATEGY_HASH && keys[0]->partnatts == keys[1]->partnatts &&
+			  RelationGetPartitionDesc(one, true)->nparts == RelationGetPartitionDesc(other, true)->nparts;
+
+	for (int i = 0; is && i < keys[0]->partnatts; i++)
+		is = keys[0]->partattrs[i] > 0 && keys[1]->partattrs[i] > 0 &&
+			 strcmp(get_attname(RelationGetRelid(one), keys[0]->partattrs[i], false),
+					get_attname(RelationGetRelid(other), keys[1]->partattrs[i], false)) == 0;
+	return is;
+}
+
+/* The table above the changed one is not locked if a statement names the partition. Then it is not worth a wait. */
+Oid
+kluster_likely_table(const KlusterReference *reference)
+{
+	Oid above = get_rel_relispartition(reference->changed) ? get_partition_parent(reference->changed, true)
+														   : InvalidOid;
+	Oid likely = InvalidOid;
+	Relation own;
+	Relation referenced;
+
+	if (!OidIsValid(above) || !ConditionalLockRelationOid(above, AccessShareLock))
+		return InvalidOid;
+	own = table_open(above, NoLock);
+	referenced = table_open(reference->key->referenced, RowShareLock);
+	for (int i = is_divided_alike(own, referenced) ? RelationGetPartitionDesc(own, true)->nparts : 0;
+		 --i >= 0;)
+		if (RelationGetPartitionDesc(own, true)->oids[i] == reference->changed &&
+			i < RelationGetPartitionDesc(referenced, true)->nparts)
+			likely = RelationGetPartitionDesc(referenced, true)->oids[i];
+	table_close(referenced, NoLock);
+	table_close(own, AccessShareLock);
+	if (!OidIsValid(likely))
+		return InvalidOid;
+	LockRelationOid(likely, RowShareLock);
+	return kluster_is_managed(likely) &&
+				   kluster_table(likely)->shard == kluster_table(reference->changed)->shard
+			   ? likely
+			   : InvalidOid;
+}
+
+typedef struct Wanted
+{
+	KlusterRowDigest digest; /* first, as the key */
+	Oid table;
+} Wanted;
+
+typedef struct Locating
+{
+	int width;
+	KlusterCodec *codecs[INDEX_MAX_KEYS];
+	HTAB *wanted;
+} Locating;
+
+/* By their literals, because equal values need not have the same bytes. */
+static Wanted *
+wanted_for(const Locating *locating, const Datum *values)
+{
+	StringInfoData text;
+	KlusterRowDigest digest;
+	Wanted *wanted;
+	bool is_known;
+
+	initStringInfo(&text);
+	for (int i = 0; i < locating->width; i++)
+	{
+		kluster_append_value(&text, locating->codecs[i], values[i]);
+		appendStringInfoChar(&text, ',');
+	}
+	digest = kluster_row_digest(text.data, text.len);
+	pfree(text.data);
+	wanted = hash_search(locating->wanted, &digest, HASH_ENTER, &is_known);
+	if (!is_known)
+		wanted->table = InvalidOid;
+	return wanted;
+}
+
+/* NULL if the table cannot be asked. */
+static KlusterPartQuery *
+query_for(const KlusterReference *reference, Oid relid, const List *rows)
+{
+	const KlusterKeyEnd *end = kluster_key_end(reference, relid);
+	KlusterPartQuery *query;
+	List *literals = NIL;
+	StringInfoData sql;
+	uint32 shard;
+	const ListCell *cell;
+
+	if (end == NULL)
+		return NULL;
+	shard = kluster_reading_shard(end->shard);
+	foreach(cell, rows)
+		literals = kluster_add_key_literals(literals, end, reference->key->count, lfirst(cell));
+	initStringInfo(&sql);
+	appendStringInfo(&sql, "SELECT %s", end->fields);
+	kluster_append_key_rows(&sql, end, reference->key->count, literals, false);
+	list_free_deep(literals);
+	query = palloc(sizeof(KlusterPartQuery));
+	*query = (KlusterPartQuery){kluster_connection(shard, KLUSTER_READ), sql.data, .types = 1,
+								.context = CurrentMemoryContext};
+	if (kluster_uses_snapshots())
+		kluster_require_table_in_snapshot(relid, shard);
+	return query;
+}
+
+static void
+take_found_values(const Locating *locating, KlusterResult *result, Oid relid)
+{
+	Datum found[INDEX_MAX_KEYS];
+	char **values;
+	unsigned long *lengths;
+
+	while (kluster_fetch(result, &values, &lengths))
+	{
+		for (int i = 0; i < locating->width; i++)
+			found[i] = kluster_read_value(locating->codecs[i], values[i], lengths[i]);
+		wanted_for(locating, found)->table = relid;
+	}
+	kluster_close(result);
+}
+
+Oid *
+kluster_locate_values(const KlusterReference *reference, const List *rows)
+{
+	Oid *tables = palloc(sizeof(Oid) * list_length(rows));
+	MemoryContext own =
+		AllocSetContextCreate(CurrentMemoryContext, "kluster located values", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext caller = MemoryContextSwitchTo(own);
+	HASHCTL control = {.keysize = sizeof(KlusterRowDigest), .entrysize = sizeof(Wanted), .hcxt = own};
+	Locating locating = {reference->key->count};
+	List *asked = NIL;
+	List *queries = NIL;
+	const ListCell *cell;
+
+	locating.wanted =
+		hash_create("kluster located values", 16, &control, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+	foreach(cell, kluster_tables_with_value(reference, NULL))
+	{
+		KlusterPartQuery *query = query_for(reference, lfirst_oid(cell), rows);
+
+		if (query == NULL)
+			continue;
+		asked = lappend_oid(asked, lfirst_oid(cell));
+		queries = lappend(queries, query);
+	}
+	for (int i = 0; queries != NIL && i < locating.width; i++)
+	{
+		const Var *column = column_at(reference->key, false, i);
+
+		locating.codecs[i] = kluster_codec(column->vartype, column->vartypmod);
+	}
+	kluster_start_together(queries, kluster_writing_level());
+	foreach(cell, queries)
+		take_found_values(&locating, ((KlusterPartQuery *) lfirst(cell))->result,
+						  list_nth_oid(asked, foreach_current_index(cell)));
+	foreach(cell, rows)
+		tables[foreach_current_index(cell)] =
+			queries == NIL ? InvalidOid
+						   : wanted_for(&locating, ((const KlusterKeyRow *) lfirst(cell))->values)->table;
+	MemoryContextSwitchTo(caller);
+	MemoryContextDelete(own);
+	return tables;
 }

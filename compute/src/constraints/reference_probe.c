@@ -2,6 +2,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "utils/datum.h"
 #include "utils/memutils.h"
 
 #include "constraints/reference_end.h"
@@ -35,6 +36,15 @@ typedef struct Question
 	List *literals; /* for each column of each value */
 } Question;
 
+/* For one key: the new values whose partitions they do not tell. */
+typedef struct Search
+{
+	const KlusterReference *reference;
+	Oid likely; /* is asked first */
+	List *values;
+	List *rows; /* their KlusterKeyRows */
+} Search;
+
 typedef struct Request
 {
 	List *questions;
@@ -47,8 +57,9 @@ typedef struct Request
 struct KlusterProbe
 {
 	MemoryContext context;
-	HTAB *values[2];	/* by `at_referenced`; NULL: none */
-	List *questions;	/* that are in no request */
+	HTAB *values[2]; /* by `at_referenced`; NULL: none */
+	List *questions; /* that are in no request */
+	List *searches;
 	List *awaited;		/* shards */
 	Request *following; /* a change */
 };
@@ -89,23 +100,57 @@ question_for(KlusterProbe *probe, const KlusterReference *reference, Oid relid, 
 	return question;
 }
 
-static void
-add_literals(Question *question, const KlusterKeyEnd *end, const KlusterKeyRow *row)
+/* False if the table cannot be asked. */
+static bool
+ask_table(KlusterProbe *probe, const KlusterReference *reference, Oid relid, Value *value,
+		  const KlusterKeyRow *row)
 {
-	StringInfoData text;
+	const KlusterKeyEnd *end = kluster_key_end(reference, relid);
+	Question *question;
 
-	initStringInfo(&text);
-	for (int i = 0; i < question->reference->key->count; i++)
-	{
-		kluster_append_value(&text, end->codecs[i], row->values[i]);
-		question->literals = lappend(question->literals, pstrdup(text.data));
-		resetStringInfo(&text);
-	}
-	pfree(text.data);
+	if (end == NULL)
+		return false;
+	question = question_for(probe, reference, relid, end);
+	question->values = lappend(question->values, value);
+	question->literals = kluster_add_key_literals(question->literals, end, reference->key->count, row);
+	return true;
 }
 
+static Search *
+search_for(KlusterProbe *probe, const KlusterReference *reference)
+{
+	Search *search;
+
+	for (int i = list_length(probe->searches) - 1; i >= 0; i--)
+	{
+		search = list_nth(probe->searches, i);
+		if (search->reference->constraint == reference->constraint)
+			return search;
+	}
+	search = palloc(sizeof(Search));
+	*search = (Search){reference, kluster_likely_table(reference)};
+	probe->searches = lappend(probe->searches, search);
+	return search;
+}
+
+static void
+add_to_search(KlusterProbe *probe, const KlusterReference *reference, Value *value, const KlusterKeyRow *row)
+{
+	Search *search = search_for(probe, reference);
+	KlusterKeyRow *copy = palloc0(sizeof(KlusterKeyRow));
+
+	for (int i = 0; i < reference->key->count; i++)
+		copy->values[i] = datumCopy(row->values[i], reference->by_value[i], reference->lengths[i]);
+	search->values = lappend(search->values, value);
+	search->rows = lappend(search->rows, copy);
+	value->open = 1;
+	if (OidIsValid(search->likely))
+		(void) ask_table(probe, reference, search->likely, value, row);
+}
+
+/* `may_search`: for a referenced row whose partition the values do not tell. */
 static bool
-add_value(KlusterProbe *probe, const KlusterReference *reference, const KlusterKeyRow *row)
+add_value(KlusterProbe *probe, const KlusterReference *reference, const KlusterKeyRow *row, bool may_search)
 {
 	HASHCTL control = {.keysize = sizeof(KlusterRowDigest),
 					   .entrysize = sizeof(Value),
@@ -124,18 +169,12 @@ add_value(KlusterProbe *probe, const KlusterReference *reference, const KlusterK
 		return true;
 	tables = kluster_tables_with_value(reference, row);
 	value->open = list_length(tables);
+	if (tables == NIL && may_search)
+		add_to_search(probe, reference, value, row);
 	foreach(cell, tables)
-	{
-		const KlusterKeyEnd *end = kluster_key_end(reference, lfirst_oid(cell));
-		Question *question;
-
-		if (end == NULL)
+		if (!ask_table(probe, reference, lfirst_oid(cell), value, row))
 			return false;
-		question = question_for(probe, reference, lfirst_oid(cell), end);
-		question->values = lappend(question->values, value);
-		add_literals(question, end, row);
-	}
-	return tables != NIL;
+	return tables != NIL || may_search;
 }
 
 bool
@@ -151,39 +190,16 @@ kluster_add_to_probe(KlusterProbe *probe, const KlusterReference *reference, con
 	if (kluster_is_known_value(reference, row))
 		return true;
 	caller = MemoryContextSwitchTo(probe->context);
-	is_added = add_value(probe, reference, row);
+	is_added = add_value(probe, reference, row, !reference->at_referenced);
 	MemoryContextSwitchTo(caller);
 	return is_added;
 }
 
-/*
- * Without a list the shard can keep the statement prepared. `as_range`: for a row that equalities find, MySQL takes the locks of all
- * subqueries while it plans, whether they are needed or not.
- */
+/* `as_range`: for a row that equalities find, MySQL takes the locks of all subqueries while it plans, whether they are needed or not. */
 static void
 append_rows(StringInfo sql, const Question *question, const KlusterKeyEnd *end, bool as_range)
 {
-	int width = question->reference->key->count;
-	int count = list_length(question->literals);
-
-	appendStringInfo(sql, " FROM %s WHERE ", end->table);
-	if (count == width)
-	{
-		for (int i = 0; i < width; i++)
-			appendStringInfo(sql, as_range ? "%1$s%2$s >= %3$s AND %2$s <= %3$s" : "%s%s = %s",
-							 i == 0 ? "" : " AND ", end->columns[i],
-							 (char *) list_nth(question->literals, i));
-		return;
-	}
-	for (int i = 0; i < width; i++)
-		appendStringInfo(sql, "%c%s", i == 0 ? '(' : ',', end->columns[i]);
-	for (int i = 0; i < count; i++)
-		appendStringInfo(sql, "%s%s",
-						 i == 0			  ? ") IN (("
-						 : i % width == 0 ? "),("
-										  : ",",
-						 (char *) list_nth(question->literals, i));
-	appendStringInfoString(sql, "))");
+	kluster_append_key_rows(sql, end, question->reference->key->count, question->literals, as_range);
 }
 
 /* The alias tells template.h that the subqueries are harmless. */
@@ -267,10 +283,9 @@ take_yes(const Question *question)
 	}
 }
 
-void
-kluster_run_probe(KlusterProbe *probe)
+static void
+ask_questions(KlusterProbe *probe)
 {
-	MemoryContext caller = MemoryContextSwitchTo(probe->context);
 	List *requests = NIL;
 	ListCell *cell;
 
@@ -294,6 +309,48 @@ kluster_run_probe(KlusterProbe *probe)
 					take_yes(list_nth(request->questions, i));
 		kluster_close(request->result);
 	}
+}
+
+/* Returns false if no value is left. */
+static bool
+drop_known_values(Search *search)
+{
+	int left = 0;
+
+	for (int i = 0; i < list_length(search->values); i++)
+		if (((const Value *) list_nth(search->values, i))->open > 0)
+		{
+			lfirst(list_nth_cell(search->values, left)) = list_nth(search->values, i);
+			lfirst(list_nth_cell(search->rows, left++)) = list_nth(search->rows, i);
+		}
+	search->values = list_truncate(search->values, left);
+	search->rows = list_truncate(search->rows, left);
+	return left > 0;
+}
+
+/* Only the shards that have a row are asked for locks, because each of them then takes part in the commit. */
+static void
+ask_where_found(KlusterProbe *probe, Search *search)
+{
+	const Oid *tables =
+		drop_known_values(search) ? kluster_locate_values(search->reference, search->rows) : NULL;
+
+	for (int i = 0; tables != NULL && i < list_length(search->rows); i++)
+		if (OidIsValid(tables[i]))
+			(void) ask_table(probe, search->reference, tables[i], list_nth(search->values, i),
+							 list_nth(search->rows, i));
+}
+
+void
+kluster_run_probe(KlusterProbe *probe)
+{
+	MemoryContext caller = MemoryContextSwitchTo(probe->context);
+	ListCell *cell;
+
+	ask_questions(probe);
+	foreach(cell, probe->searches)
+		ask_where_found(probe, lfirst(cell));
+	ask_questions(probe);
 	MemoryContextSwitchTo(caller);
 	kluster_end_probe(probe);
 }
@@ -319,6 +376,8 @@ kluster_take_probe_answer(KlusterProbe *probe, KlusterConnection *connection)
 	for (int i = 0; is_valid && i < list_length(request->questions); i++)
 		if ((connection->truths >> i) & 1)
 			take_yes(list_nth(request->questions, i));
+	for (int i = 0; i < list_length(probe->searches); i++)
+		is_complete = is_complete && !drop_known_values(list_nth(probe->searches, i));
 	kluster_end_probe(probe);
 	return is_complete;
 }
@@ -328,7 +387,7 @@ kluster_lock_unique_entry(const KlusterReference *reference, const KlusterKeyRow
 {
 	KlusterProbe *probe = kluster_begin_probe();
 	MemoryContext caller = MemoryContextSwitchTo(probe->context);
-	const Question *question = add_value(probe, reference, row) ? linitial(probe->questions) : NULL;
+	const Question *question = add_value(probe, reference, row, false) ? linitial(probe->questions) : NULL;
 	const KlusterKeyEnd *end = question == NULL ? NULL : kluster_key_end(reference, question->relid);
 	bool has_stayed = true;
 	StringInfoData sql;

@@ -15,6 +15,7 @@
 #include "read/deparse.h"
 #include "read/indexes/portions.h"
 #include "read/own_changes.h"
+#include "read/relation.h"
 #include "read/snapshot_rows.h"
 #include "remote/connections/footprint.h"
 #include "remote/connections/state.h"
@@ -231,6 +232,39 @@ kluster_scan_connection(KlusterScan *scan, KlusterAccess access)
 
 	kluster_charge(connection, scan->meter);
 	return connection;
+}
+
+bool
+kluster_forgo_snapshots(const List *scans)
+{
+	EState *estate = ((const KlusterScan *) linitial(scans))->node->ss.ps.state;
+	const ListCell *cell;
+
+	foreach(cell, scans)
+	{
+		const KlusterScan *scan = lfirst(cell);
+
+		if (intVal(list_nth(((ForeignScan *) scan->node->ss.ps.plan)->fdw_private,
+							KLUSTER_SCAN_BY_TABLE_KEY)) == 0 ||
+			scan->has_query_begun || scan->repeats || scan->order != NULL)
+			return false;
+	}
+	if (kluster_consistent_reads == KLUSTER_CONSISTENT_OFF || IsolationUsesXactSnapshot() ||
+		shares_snapshots(estate) || kluster_needs_newest_rows(estate) || kluster_may_use_replicas() ||
+		has_portions(unconstify(List *, scans)) || list_length(kluster_scans_of(estate)) > list_length(scans))
+		return false;
+	foreach(cell, scans)
+		((KlusterScan *) lfirst(cell))->has_query_begun = true;
+	return true;
+}
+
+void
+kluster_want_snapshots(const List *scans)
+{
+	const ListCell *cell;
+
+	foreach(cell, scans)
+		((KlusterScan *) lfirst(cell))->has_query_begun = false;
 }
 
 bool

@@ -9,6 +9,15 @@
 /* The connection for a scan. The first scan of a query takes the snapshots for all of them. */
 extern KlusterConnection *kluster_scan_connection(KlusterScan *scan, KlusterAccess access);
 
+/*
+ * A query that finds one row by a unique key of a partitioned table has read one moment. With another number, a row may have been on its
+ * way to another shard. So such a query first runs without snapshots.
+ *
+ * Returns whether these scans, which are about to start together, go without. After the next function they get them.
+ */
+extern bool kluster_forgo_snapshots(const List *scans);
+extern void kluster_want_snapshots(const List *scans);
+
 /* Will all statements of the scan read one moment, until kluster_complete_scans() is called? */
 extern bool kluster_scan_holds_snapshot(KlusterScan *scan);
 

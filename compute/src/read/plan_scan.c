@@ -269,6 +269,8 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath
 	private = lappend(private, text.subquery_tables);
 	private = lappend(private, kluster_plan_key_columns(&deparse, &select, &path->path, lsecond(private)));
 	private = lappend(private, makeInteger(text.may_fail));
+	private = lappend(private, makeInteger(of_table && kluster_is_by_unique_key(rel, route) &&
+										   kluster_has_table_key(root, rel)));
 	return make_foreignscan(targets, local, of_table ? rel->relid : 0,
 							list_concat(text.expressions, for_portions), private, scan_targets,
 							of_table && info->subqueries == NIL ? select.where : NIL, outer);

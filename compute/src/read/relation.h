@@ -137,6 +137,9 @@ extern bool kluster_sorts_nulls_alike(PlannerInfo *root, RelOptInfo *rel, PathKe
 /* May PostgreSQL leave out this partition when it executes the plan, because of a parameter or a function like now()? */
 extern bool kluster_is_pruned_later(PlannerInfo *root, RelOptInfo *rel);
 
+/* Is it a partition, and do the conditions of its table give each column of a unique key of that table a value? */
+extern bool kluster_has_table_key(PlannerInfo *root, RelOptInfo *rel);
+
 /* plan_upper.c */
 extern void kluster_get_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,
 									RelOptInfo *output, void *extra);
@@ -185,7 +188,8 @@ typedef enum KlusterScanItem
 	KLUSTER_SCAN_SEARCHES, /* integer: 1 when it needs an index column */
 	KLUSTER_SCAN_SUBQUERY_TABLES, /* OIDs (expressions/subquery.h) */
 	KLUSTER_SCAN_KEY_COLUMNS,	  /* joins/key_column.h */
-	KLUSTER_SCAN_MAY_FAIL		  /* integer: 1 when the shard computes something that fails for some rows */
+	KLUSTER_SCAN_MAY_FAIL,		  /* integer: 1 when the shard computes something that fails for some rows */
+	KLUSTER_SCAN_BY_TABLE_KEY	  /* integer: 1 when all partitions together have one row for it at most */
 } KlusterScanItem;
 
 #endif

@@ -32,13 +32,18 @@
 #include "read/joins/explain_work.h"
 #include "read/joins/key_filter.h"
 #include "read/joins/lookups.h"
-#include "read/partitions/merge.h"
+#include "read/partitions/siblings.h"
+#include "read/partitions/together.h"
 #include "read/relation.h"
 #include "read/row_identity.h"
 #include "read/scan.h"
+#include "read/snapshot_rows.h"
 #include "read/snapshot_scan.h"
 #include "read/system_column.h"
+#include "remote/statements/result.h"
+#include "remote/transactions/isolation.h"
 #include "table/mirrors.h"
+#include "table/table_shape.h"
 
 static dlist_head open_scans = DLIST_STATIC_INIT(open_scans);
 
@@ -288,6 +293,12 @@ send_statement(KlusterScan *scan, KlusterConnection *connection, const char *sql
 	if (scan->result != NULL)
 		kluster_close(scan->result);
 	scan->result = NULL;
+	if (scan->collected != NULL)
+	{
+		scan->collected->connection = connection;
+		scan->collected->sql = pstrdup(isolated);
+		return NULL;
+	}
 	CurrentResourceOwner = scan->owner;
 	scan->result = kluster_query_start(connection, isolated, scan->level);
 	if (scan->order != NULL)
@@ -401,6 +412,169 @@ note_reliance(KlusterScan *scan)
 	MemoryContextSwitchTo(caller);
 }
 
+static bool can_start(KlusterScan *scan);
+static void stop(KlusterScan *scan);
+
+/* The columns of a table that a user has mapped can have any types in MySQL. */
+static uint64
+types_of(const KlusterScan *scan)
+{
+	TupleDesc columns = scan->node->ss.ss_ScanTupleSlot->tts_tupleDescriptor;
+	uint64 types = kluster_with_field_type(0, scan->order != NULL, kluster_portion_fields(scan->portions));
+	const ListCell *cell;
+
+	foreach(cell, scan->relids)
+		if (!kluster_is_managed(lfirst_oid(cell)))
+			return 0;
+	for (int i = 0; i < scan->fields; i++)
+	{
+		AttrNumber number = scan->attributes[i];
+
+		types = kluster_with_field_type(types, scan->kinds[i], Min(number, 0));
+		if (number > 0)
+			types = kluster_with_field_type(types, TupleDescAttr(columns, number - 1)->atttypid,
+											TupleDescAttr(columns, number - 1)->atttypmod);
+	}
+	return types;
+}
+
+/* Above READ COMMITTED, some scans lock what they read (snapshot_scan.h). */
+static bool
+can_start_with_siblings(KlusterScan *scan)
+{
+	return scan->siblings != NIL && can_start(scan) && !scan->awaits_reader &&
+		   (!IsolationUsesXactSnapshot() ||
+			(kluster_uses_snapshots() && !kluster_needs_newest_rows(scan->node->ss.ps.state)));
+}
+
+static void
+collect_statement(KlusterScan *scan)
+{
+	*scan->collected = (KlusterPartQuery){.meter = scan->meter, .context = scan->context};
+	if (scan->portions != NULL)
+		kluster_send_first_portion(scan->portions);
+	else
+		kluster_send_scan(scan, kluster_statement_of_scan(scan));
+	scan->collected->types = scan->query->has_error ? 0 : types_of(scan);
+}
+
+static void
+send_together(const List *scans)
+{
+	const KlusterScan *first = linitial(scans);
+	KlusterPartQuery *collected = palloc0(sizeof(KlusterPartQuery) * list_length(scans));
+	List *queries = NIL;
+	const ListCell *cell;
+
+	foreach(cell, scans)
+		queries =
+			lappend(queries, ((KlusterScan *) lfirst(cell))->collected = &collected[list_length(queries)]);
+	PG_TRY();
+	{
+		foreach(cell, scans)
+			collect_statement(lfirst(cell));
+		kluster_start_together(queries, first->level);
+	}
+	PG_FINALLY();
+	{
+		/* A function that has caused this start can catch the error, and the scans then go on. */
+		foreach(cell, scans)
+		{
+			KlusterScan *scan = lfirst(cell);
+
+			scan->result = scan->collected->result;
+			scan->collected = NULL;
+			if (scan->result == NULL)
+				stop(scan);
+		}
+		list_free(queries);
+	}
+	PG_END_TRY();
+	foreach(cell, scans)
+	{
+		KlusterScan *scan = lfirst(cell);
+		MemoryContext caller = MemoryContextSwitchTo(scan->context);
+		const char *sql = collected[foreach_current_index(cell)].sql;
+
+		sql = scan->order == NULL ? NULL : kluster_widen_long_order(scan->order, scan->result, sql);
+		while (sql != NULL)
+			sql = send_statement(scan, connect_scan(scan), sql);
+		MemoryContextSwitchTo(caller);
+	}
+	pfree(collected);
+}
+
+/* Returns those that it has started. A connection is requested first, because this can end the snapshots of another query, which starts scans. */
+static List *
+send_for_siblings(KlusterScan *asked)
+{
+	List *scans = NIL;
+	const ListCell *cell;
+
+	(void) connect_scan(asked);
+	foreach(cell, asked->siblings)
+		if (can_start_with_siblings(lfirst(cell)))
+			scans = lappend(scans, lfirst(cell));
+	if (scans != NIL)
+		send_together(scans);
+	return scans;
+}
+
+/* NIL unless they have found one row. */
+static List *
+send_without_snapshots(KlusterScan *asked)
+{
+	List *scans = send_for_siblings(asked);
+	uint64 rows = 0;
+	const ListCell *cell;
+
+	foreach(cell, scans)
+		rows += kluster_store_and_count(((KlusterScan *) lfirst(cell))->result);
+	if (rows == 1 && list_length(scans) == list_length(asked->siblings))
+		return scans;
+	foreach(cell, scans)
+		stop(lfirst(cell));
+	kluster_want_snapshots(asked->siblings);
+	return NIL;
+}
+
+static void
+start_with_siblings(KlusterScan *asked)
+{
+	MemoryContext caller = MemoryContextSwitchTo(asked->node->ss.ps.state->es_query_cxt);
+	ResourceOwner owner = CurrentResourceOwner;
+	List *scans = NIL;
+	const ListCell *cell;
+
+	CurrentResourceOwner = asked->owner;
+	if (kluster_forgo_snapshots(asked->siblings))
+		scans = send_without_snapshots(asked);
+	if (scans == NIL)
+		scans = send_for_siblings(asked);
+	foreach(cell, scans)
+	{
+		KlusterScan *scan = lfirst(cell);
+
+		if (scan->portions != NULL)
+			kluster_check_first_portion(scan->portions);
+		scan->is_early = scan != asked && values_of(scan) != NIL;
+		if (scan->is_early)
+			note_reliance(scan);
+	}
+	CurrentResourceOwner = owner;
+	list_free(scans);
+	MemoryContextSwitchTo(caller);
+}
+
+static void
+start_before_turn(KlusterScan *scan)
+{
+	if (can_start_with_siblings(scan))
+		start_with_siblings(scan);
+	else
+		start(scan->node);
+}
+
 /* Its functions need the snapshot of its own statement, and its subqueries keep resources until that ends. */
 static void
 start_for_own_statement(void *argument)
@@ -411,7 +585,7 @@ start_for_own_statement(void *argument)
 	if (has_subquery_value((Node *) values_of(scan), NULL))
 		CurrentResourceOwner = scan->owner;
 	PushActiveSnapshot(scan->node->ss.ps.state->es_snapshot);
-	start(scan->node);
+	start_before_turn(scan);
 	PopActiveSnapshot();
 	CurrentResourceOwner = owner;
 	note_reliance(scan);
@@ -431,7 +605,8 @@ start_early(KlusterScan *scan)
 static bool
 can_start(KlusterScan *scan)
 {
-	return scan->result == NULL && !scan->done && !scan->depends && !scan->query->is_being_filled &&
+	return scan->result == NULL && scan->collected == NULL && !scan->done && !scan->depends &&
+		   !scan->query->is_being_filled &&
 		   (scan->portions == NULL || !kluster_portions_have_started(scan->portions)) &&
 		   scan->node->ss.ps.state->es_epq_active == NULL;
 }
@@ -451,7 +626,7 @@ kluster_start_ahead(KlusterScan *scan)
 	if (!can_start_ahead(scan))
 		return;
 	scan->is_ahead = true;
-	start(scan->node);
+	start_before_turn(scan);
 	scan->is_ahead = false;
 }
 
@@ -779,6 +954,8 @@ read_row(PlanState *state)
 
 	if (scan->is_early)
 		follow_reader(scan);
+	if (can_start_with_siblings(scan))
+		start_with_siblings(scan);
 	if (scan->merge != NULL && can_start_ahead(scan))
 		kluster_start_merge(scan->merge);
 	if (!scan->done && scan->result == NULL && scan->lookups != NULL && !scan->lookups->has_portions)

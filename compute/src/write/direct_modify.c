@@ -49,11 +49,12 @@ typedef enum DirectItem
 {
 	DIRECT_TEXT,
 	DIRECT_SHARD,
-	DIRECT_COUNTS,	 /* integer: 1 when the rows count for the command tag */
-	DIRECT_ASSIGNED, /* attribute numbers ... */
-	DIRECT_HOLES,	 /* ... and for each the hole that has its value; -1: it depends on the row */
-	DIRECT_INDEXES,	 /* OIDs, for EXPLAIN */
-	DIRECT_LOCKS	 /* read/locking/lock_plan.h; NIL: the table has no keys */
+	DIRECT_COUNTS,		/* integer: 1 when the rows count for the command tag */
+	DIRECT_ASSIGNED,	/* attribute numbers ... */
+	DIRECT_HOLES,		/* ... and for each the hole that has its value; -1: it depends on the row */
+	DIRECT_INDEXES,		/* OIDs, for EXPLAIN */
+	DIRECT_LOCKS,		/* read/locking/lock_plan.h; NIL: the table has no keys */
+	DIRECT_BY_TABLE_KEY /* KLUSTER_SCAN_BY_TABLE_KEY */
 } DirectItem;
 
 typedef struct Direct
@@ -382,8 +383,9 @@ kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 		scan->fdw_exprs = text.expressions;
 		scan->fdw_private = list_concat(list_make5(kluster_text_node(&text), makeInteger((int) remote->shard),
 												   makeInteger(plan->canSetTag), attributes, holes),
-										list_make2(list_nth(scan->fdw_private, KLUSTER_SCAN_INDEXES),
-												   list_nth(scan->fdw_private, KLUSTER_SCAN_CANDIDATES)));
+										list_make3(list_nth(scan->fdw_private, KLUSTER_SCAN_INDEXES),
+												   list_nth(scan->fdw_private, KLUSTER_SCAN_CANDIDATES),
+												   list_nth(scan->fdw_private, KLUSTER_SCAN_BY_TABLE_KEY)));
 		/* Changes must run in sequence. */
 		scan->scan.plan.async_capable = false;
 		scan->scan.plan.lefttree = NULL;
@@ -505,7 +507,9 @@ begin_changes(ForeignScanState *node)
 		if (direct_in(append->appendplans[i]) != NULL)
 			changes = lappend(changes, begin_change((ForeignScanState *) append->appendplans[i]));
 	if (list_length(changes) > 1)
-		kluster_find_together(changes);
+		kluster_find_together(changes, intVal(list_nth(((ForeignScan *) node->ss.ps.plan)->fdw_private,
+													   DIRECT_BY_TABLE_KEY)) != 0 &&
+										   list_length(changes) == append->as_nplans);
 	MemoryContextSwitchTo(caller);
 }
 

@@ -8,6 +8,7 @@
 #include "base/settings.h"
 #include "read/covered_rows.h"
 #include "read/consistent_read.h"
+#include "read/locking/key_wait.h"
 #include "read/locking/lock_plan.h"
 #include "read/locking/lock_text.h"
 #include "read/locking/stamps.h"
@@ -155,20 +156,13 @@ kluster_attempt_searched(KlusterSearchedChange *searched, int flags, uint64 *aff
 	return false;
 }
 
-void
-kluster_find_together(const List *changes)
+/* Returns their KlusterFinders. */
+static List *
+start_finders(const List *changes, bool has_snapshots)
 {
-	List *shards = NIL;
-	bool has_snapshots;
+	List *finders = NIL;
 	const ListCell *cell;
 
-	foreach(cell, changes)
-		shards = list_append_unique_oid(shards, kluster_reading_shard(
-													((KlusterSearchedChange *) lfirst(cell))->change.shard));
-	has_snapshots = !IsolationUsesXactSnapshot() && kluster_consistent_reads != KLUSTER_CONSISTENT_OFF &&
-					!((KlusterSearchedChange *) linitial(changes))->search.needs_newest;
-	if (has_snapshots)
-		kluster_take_statement_snapshots(shards, KLUSTER_READ_AT_ONCE, NULL);
 	foreach(cell, changes)
 	{
 		KlusterSearchedChange *searched = lfirst(cell);
@@ -176,10 +170,47 @@ kluster_find_together(const List *changes)
 		searched->together = changes;
 		searched->search.shares_snapshot = has_snapshots;
 		searched->search.needs_own_changes =
+			kluster_has_snapshots_aside() &&
 			!kluster_is_committed_table(searched->change.relation, InvalidCommandId);
-		if (searched->locker != NULL)
-			searched->finder = kluster_find_rows(searched->locker, &searched->search);
+		if (searched->locker == NULL)
+			continue;
+		searched->finder = kluster_prepare_finder(searched->locker, &searched->search);
+		finders = lappend(finders, searched->finder);
 	}
+	kluster_start_finders(finders);
+	return finders;
+}
+
+static bool
+finds_one_row(const List *changes)
+{
+	const List *finders = start_finders(changes, false);
+	uint64 rows = 0;
+	const ListCell *cell;
+
+	foreach(cell, finders)
+		rows += kluster_count_found(lfirst(cell));
+	foreach(cell, rows == 1 ? NIL : finders)
+		kluster_end_finder(lfirst(cell));
+	return rows == 1;
+}
+
+void
+kluster_find_together(const List *changes, bool is_by_key)
+{
+	List *shards = NIL;
+	bool has_snapshots = !IsolationUsesXactSnapshot() && kluster_consistent_reads != KLUSTER_CONSISTENT_OFF &&
+						 !((KlusterSearchedChange *) linitial(changes))->search.needs_newest;
+	const ListCell *cell;
+
+	if (has_snapshots && is_by_key && finds_one_row(changes))
+		return;
+	foreach(cell, changes)
+		shards = list_append_unique_oid(shards, kluster_reading_shard(
+													((KlusterSearchedChange *) lfirst(cell))->change.shard));
+	if (has_snapshots)
+		kluster_take_statement_snapshots(shards, KLUSTER_READ_AT_ONCE, NULL);
+	(void) start_finders(changes, has_snapshots);
 	if (has_snapshots)
 		kluster_end_statement_snapshots();
 }
@@ -229,6 +260,22 @@ locks_by_itself(const KlusterSearchedChange *searched)
 		   !IsolationUsesXactSnapshot();
 }
 
+/*
+ * Can a DELETE do so? After kluster_await_key_sharers() it locks like kluster_lock_rows(): each row, and then its entry. But only that
+ * function gives the locks of a new branch back if a sharer has come in between.
+ */
+static bool
+deletes_at_once(const KlusterSearchedChange *searched, const List *rows)
+{
+	KlusterRowLocker *locker = searched->locker;
+
+	return searched->change.operation == CMD_DELETE && list_length(rows) > 1 && locker->fields == NULL &&
+		   locker->table->has_key_lock && searched->change.shard != KLUSTER_ALL_SHARDS &&
+		   !IsolationUsesXactSnapshot() &&
+		   kluster_cached_connection(KLUSTER_DATA, locker->shard)->holds_locks &&
+		   kluster_await_key_sharers(locker, rows);
+}
+
 /* The conditions have excluded the partitions that have no change. */
 static uint64
 change_in_other_partition(const List *changes, KlusterFoundRow *row, bool defers)
@@ -271,7 +318,7 @@ without_followed(const KlusterSearchedChange *searched, List *rows)
 static uint64
 change_portion(const KlusterSearchedChange *searched, const List *rows, bool defers)
 {
-	bool goes_first = !defers && locks_by_itself(searched);
+	bool goes_first = !defers && (locks_by_itself(searched) || deletes_at_once(searched, rows));
 	uint64 affected = goes_first ? change_by_keys(searched, rows, KLUSTER_WITH_BIRTH, false) : 0;
 	List *left = NIL;
 	const ListCell *cell;

@@ -31,8 +31,8 @@ kluster_begin_searched(const KlusterChange *change, const char *alias, const Lis
 /* For a change by a unique key: does it in one request, unless it would have to wait. `flags`: KlusterLockFlags. */
 extern bool kluster_attempt_searched(KlusterSearchedChange *searched, int flags, uint64 *affected);
 
-/* Finds the rows of several KlusterSearchedChanges at one moment. */
-extern void kluster_find_together(const List *changes);
+/* Finds the rows of several KlusterSearchedChanges at one moment. `is_by_key`: together they have one row at most (consistent_read.h). */
+extern void kluster_find_together(const List *changes, bool is_by_key);
 
 /* Returns the number of rows. With `defers` they are only locked so far (deferral.h), and not counted. */
 extern uint64 kluster_change_searched(KlusterSearchedChange *searched, bool defers);

@@ -107,6 +107,21 @@ describe('with kluster.consistent_reads', () => {
     );
   });
 
+  it('a row that moves between the shards is always found once by its global key', async () => {
+    await other.query(`CREATE TABLE nomad (id int PRIMARY KEY, place int, n int) WITH (distribute_by = place, partitions = 4);
+      INSERT INTO nomad VALUES (1, 0, 0)`);
+    const rounds = Array.from({ length: 100 });
+    const move = async (): Promise<void> => {
+      for (const _ of rounds) await other.query('UPDATE nomad SET place = place + 1 WHERE id = 1');
+    };
+    const read = async (): Promise<void> => {
+      for (const _ of [...rounds, ...rounds])
+        expect(await found('SELECT id FROM nomad WHERE id = 1')).toEqual([1]);
+    };
+    await Promise.all([move(), read()]);
+    expect(await found('SELECT place FROM nomad')).toEqual([rounds.length]);
+  });
+
   it('a cursor keeps its rows while its transaction writes, and the transaction sees its own changes', async () => {
     await session.query(`BEGIN; DECLARE c CURSOR FOR ${both}`);
     await other.query('INSERT INTO late VALUES (3)');

@@ -75,7 +75,7 @@ test('checks go with their writes, and in batches', async () => {
     'UPDATE tool SET maker = 202 WHERE id = 1': 2,
     "INSERT INTO reply SELECT 'a', generate_series(1, 50)": 1,
     "DELETE FROM topic WHERE org = 'a' AND id = 299": 2,
-    "DELETE FROM topic WHERE org = 'a' AND id <= 50": 9,
+    "DELETE FROM topic WHERE org = 'a' AND id <= 50": 8,
     'SET CONSTRAINTS ALL DEFERRED': 0,
     'INSERT INTO tool (id, maker) VALUES (203, 203)': 1,
     'INSERT INTO tool (maker, id) VALUES (204, 204)': 1,
@@ -96,6 +96,43 @@ test('checks go with their writes, and in batches', async () => {
   }
   await sql.query('COMMIT');
   await sql.query('DROP TABLE shop, tool, maker, reply, topic');
+  expect(counted).toEqual(expected);
+});
+
+test('the partitions of a shard share their requests', async () => {
+  const sql = await pair.node.session();
+  await sql.query(`CREATE TABLE plan (id int PRIMARY KEY, org int, n int) WITH (distribute_by = org, partitions = 6);
+    CREATE INDEX ON plan (n);
+    CREATE TABLE step (org int, plan int REFERENCES plan) WITH (distribute_by = org, partitions = 6);
+    INSERT INTO plan SELECT g, g % 20, g FROM generate_series(1, 100) g; ANALYZE plan`);
+  /** The gate closes and opens, and each shard begins its snapshot. Only a change also counts their ends. */
+  const snapshots = 4;
+  const expected = {
+    'SELECT * FROM plan WHERE n = 5': snapshots + 2,
+    'SELECT * FROM plan ORDER BY n DESC LIMIT 3': snapshots + 2,
+    'SELECT count(*) FROM plan': snapshots + 2,
+    'SELECT * FROM plan WHERE id = 5': 2,
+    'SELECT n FROM plan WHERE id = 500': 2 + snapshots + 2,
+    'UPDATE plan SET n = 0 WHERE n = 5': snapshots + 2 + 2 + 1,
+    'UPDATE plan SET n = 0 WHERE id = 6': 2 + 1,
+    'INSERT INTO step VALUES (7, 7)': 1,
+    // The partition beside the row is asked in vain, twice. Then both shards search, and one locks.
+    'INSERT INTO step (org, plan) VALUES (7, 8)': 2 + 2 + 1,
+  };
+  const counted: Record<string, number> = {};
+  const total = async (): Promise<number> =>
+    (await statementsWith(pair.compute, ''))
+      .filter(({ query }) => /\b(plan|step)\b/.test(query))
+      .reduce((sum, row) => sum + row.round_trips, 0);
+  for (const text of Object.keys(expected)) {
+    // The planner asks the shards for sizes now and then.
+    await sql.query(`BEGIN; EXPLAIN ${text}`);
+    const before = await total();
+    await sql.query(text);
+    counted[text] = (await total()) - before;
+    await sql.query('ROLLBACK');
+  }
+  await sql.query('DROP TABLE step, plan');
   expect(counted).toEqual(expected);
 });
 

@@ -107,12 +107,12 @@ test.each<[string, number, number]>([
     10,
   ],
   ['SELECT count(*) FROM orders o JOIN plain p ON p.id = o.id WHERE tenant IN (1, 2)', 1, 1],
-  ['SELECT count(*), sum(a.d) FROM h1 a JOIN h2 b USING (k) JOIN h_coarse c USING (k)', 4, 4],
-  ['SELECT count(*) FROM h_levels2 a LEFT JOIN h_coarse b USING (k)', 4, 4],
-  ['SELECT count(*) FROM h_levels1 a JOIN h_levels2 b USING (k, n)', 4, 4],
-  ['SELECT count(*) FROM h_first a JOIN plain b USING (n)', 3, 3],
-  ['SELECT count(*) FROM l_other a LEFT JOIN l1 b USING (k)', 3, 3],
-  ['SELECT count(*) FROM r1 a JOIN r_other b USING (k)', 3, 3],
+  ['SELECT count(*), sum(a.d) FROM h1 a JOIN h2 b USING (k) JOIN h_coarse c USING (k)', 2, 4],
+  ['SELECT count(*) FROM h_levels2 a LEFT JOIN h_coarse b USING (k)', 2, 4],
+  ['SELECT count(*) FROM h_levels1 a JOIN h_levels2 b USING (k, n)', 2, 4],
+  ['SELECT count(*) FROM h_first a JOIN plain b USING (n)', 1, 3],
+  ['SELECT count(*) FROM l_other a LEFT JOIN l1 b USING (k)', 2, 3],
+  ['SELECT count(*) FROM r1 a JOIN r_other b USING (k)', 2, 3],
   ['SELECT count(*) FROM r1 a JOIN r2 b USING (k) WHERE b.k >= 4 AND b.k < 20', 2, 2],
   ['SELECT count(*) FROM r1 a JOIN r2 b USING (k) WHERE b.k >= (SELECT 4) AND b.k < (SELECT 9)', 1, 1],
 ])('the shards run %s', check);
@@ -122,6 +122,18 @@ test('a limit without an order reaches the shards, also with several partitions 
     INSERT INTO many SELECT g % 50, g FROM generate_series(1, 3000) g; ANALYZE many`);
   const { plan, rowsRead } = await traffic('SELECT 1 FROM many a JOIN many b USING (t, id) LIMIT 1');
   expect(rowsRead, plan).toBeLessThan(30);
+});
+
+test('partitions of different sizes have their shares in the sample of their table', async () => {
+  await sharded.query(`CREATE TABLE skewed (t int, id int PRIMARY KEY) WITH (distribute_by = t, partitions = 6);
+    INSERT INTO skewed SELECT CASE WHEN g % 2 = 0 THEN 0 ELSE g END, g FROM generate_series(1, 8000) g; ANALYZE skewed`);
+  await sharded.query(`SET default_statistics_target = 5; ANALYZE skewed; RESET default_statistics_target`);
+  const [[rows, share] = []] = await rowsOf(
+    sharded,
+    `SELECT reltuples, most_common_freqs[1] FROM pg_class, pg_stats WHERE relname = 'skewed' AND tablename = relname AND attname = 't'`,
+  );
+  expect(Number(rows) / 8000).toBeCloseTo(1, 0);
+  expect(Math.abs(Number(share) - 0.5)).toBeLessThan(0.15);
 });
 
 test('a few keys are looked up in their partitions, and not joined on all', async () => {
@@ -202,7 +214,7 @@ describe('a join on the shards', () => {
        CREATE TABLE l2_1 PARTITION OF l2 FOR VALUES IN (4, 5, 6, 7) WITH (shard = ${String(shard)});
        INSERT INTO l2 TABLE kept; DROP TABLE kept`;
     await onBoth('PREPARE pairs AS SELECT count(*) FROM l1 JOIN l2 USING (k)', 'DEALLOCATE pairs');
-    await check('EXECUTE pairs', 4, 4);
+    await check('EXECUTE pairs', 2, 4);
     await sharded.query(place(1));
     expect(await rowsOf(sharded, 'EXECUTE pairs')).toEqual(await rowsOf(local, 'EXECUTE pairs'));
     expect((await traffic('EXECUTE pairs')).plan).not.toContain('INNER JOIN');

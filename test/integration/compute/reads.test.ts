@@ -60,7 +60,8 @@ test('a row is returned when its function has read the answer of another partiti
         IF id = 3 THEN PERFORM * FROM part1; END IF;
         RETURN true;
       END $body$`);
-  await session.query('SELECT * FROM parts; BEGIN');
+  // Small partitions would share their requests.
+  await session.query('SET kluster.batch_size = 1; SELECT * FROM parts; BEGIN');
   const answerThird = await delay(2, 'part3');
   await session.query('DECLARE c CURSOR FOR SELECT id FROM parts WHERE reads_first_shard(id)');
   const next = async () => (await session.query('FETCH 1 FROM c')).rows as unknown;

@@ -449,7 +449,7 @@ first_as_needed(KlusterPortions *portions)
 
 /* `can_check`: the conditions may be evaluated now. */
 static void
-start(KlusterPortions *portions, bool can_check)
+send_first(KlusterPortions *portions, bool can_check)
 {
 	Progress *now = &portions->now;
 	const char *sql = kluster_statement_of_scan(portions->scan);
@@ -464,22 +464,44 @@ start(KlusterPortions *portions, bool can_check)
 			: has_flag(portions, KLUSTER_PORTIONS_AS_NEEDED) ? first_as_needed(portions)
 															 : 0;
 	send_portion(portions, first);
-	if (has_flag(portions, KLUSTER_PORTIONS_TO_LIMIT))
-		keep_enough(portions);
 	MemoryContextSwitchTo(caller);
 }
 
 /* Another statement is about to be sent, so the conditions must run none. */
 void
-kluster_start_portions(KlusterPortions *portions)
+kluster_send_first_portion(KlusterPortions *portions)
 {
 	const Plan *plan = portions->scan->node->ss.ps.plan;
+
+	send_first(portions, bms_is_empty(plan->allParam) && !contain_subplans((Node *) plan->qual) &&
+							 !contain_mutable_functions((Node *) plan->qual));
+}
+
+void
+kluster_check_first_portion(KlusterPortions *portions)
+{
+	MemoryContext caller = MemoryContextSwitchTo(context_of(portions)->ecxt_per_tuple_memory);
+
+	if (has_flag(portions, KLUSTER_PORTIONS_TO_LIMIT))
+		keep_enough(portions);
+	MemoryContextSwitchTo(caller);
+}
+
+void
+kluster_start_portions(KlusterPortions *portions)
+{
 	ResourceOwner owner = CurrentResourceOwner;
 
 	CurrentResourceOwner = portions->scan->owner;
-	start(portions, bms_is_empty(plan->allParam) && !contain_subplans((Node *) plan->qual) &&
-						!contain_mutable_functions((Node *) plan->qual));
+	kluster_send_first_portion(portions);
+	kluster_check_first_portion(portions);
 	CurrentResourceOwner = owner;
+}
+
+int
+kluster_portion_fields(const KlusterPortions *portions)
+{
+	return portions == NULL ? 0 : portions->fields;
 }
 
 bool
@@ -520,7 +542,10 @@ kluster_fetch_portions(KlusterPortions *portions, char ***values, unsigned long 
 	KlusterStep step;
 
 	if (!now->has_started)
-		start(portions, true);
+	{
+		send_first(portions, true);
+		kluster_check_first_portion(portions);
+	}
 	if (now->kept != NULL)
 		step = read_stored(portions, now->kept) ? KLUSTER_STEP_ENTRY : KLUSTER_STEP_LAST;
 	else

@@ -54,6 +54,14 @@ extern bool kluster_fetch_portions(KlusterPortions *portions, char ***values, un
 
 /* Starts the scan before its first row is needed. */
 extern void kluster_start_portions(KlusterPortions *portions);
+
+/* The same in two steps, of which only the second reads rows. */
+extern void kluster_send_first_portion(KlusterPortions *portions);
+extern void kluster_check_first_portion(KlusterPortions *portions);
+
+/* Of each row; 0 for NULL. */
+extern int kluster_portion_fields(const KlusterPortions *portions);
+
 extern bool kluster_portions_have_started(const KlusterPortions *portions);
 
 /* Could the scan go on in portions only with a snapshot? */

@@ -5,15 +5,19 @@
 
 #include "read/locking/locker.h"
 #include "read/locking/stamps.h"
+#include "read/partitions/together.h"
 #include "read/row_digest.h"
 #include "remote/connection.h"
 #include "remote/connections/level.h"
+#include "remote/statements/result.h"
 #include "remote/transactions/isolation.h"
 #include "remote/transactions/snapshot.h"
+#include "table/table_shape.h"
 
 struct KlusterFinder
 {
 	KlusterRowLocker *locker;
+	List *queries; /* KlusterPartQueries */
 	List *results; /* that have more rows */
 	HTAB *seen;	   /* NULL: there are no duplicates */
 };
@@ -33,8 +37,38 @@ find_newest(KlusterFinder *finder, const char *sql)
 	finder->results = lappend(finder->results, kluster_query(kluster_ddl_connection(locker->shard), sql));
 }
 
+/* 0 if it may have other fields than the identity, or a table that a user has mapped. */
+static uint64
+types_of(const KlusterRowLocker *locker)
+{
+	uint64 types = kluster_with_field_type(0, locker->table->has_stamps, 0);
+	const ListCell *cell;
+
+	if (locker->fields != NULL || !kluster_is_managed(locker->relid))
+		return 0;
+	foreach(cell, locker->key_numbers)
+	{
+		Oid type;
+		int32 typmod;
+		Oid collation;
+
+		get_atttypetypmodcoll(locker->relid, (AttrNumber) lfirst_int(cell), &type, &typmod, &collation);
+		types = kluster_with_field_type(types, type, typmod);
+	}
+	return types;
+}
+
+static void
+add_query(KlusterFinder *finder, KlusterConnection *connection, const char *sql)
+{
+	KlusterPartQuery *query = palloc(sizeof(KlusterPartQuery));
+
+	*query = (KlusterPartQuery){.connection = connection, .sql = sql, .context = CurrentMemoryContext};
+	finder->queries = lappend(finder->queries, query);
+}
+
 KlusterFinder *
-kluster_find_rows(KlusterRowLocker *locker, const KlusterRowSearch *search)
+kluster_prepare_finder(KlusterRowLocker *locker, const KlusterRowSearch *search)
 {
 	KlusterFinder *finder = palloc0(sizeof(KlusterFinder));
 	KlusterConnection *connection = search->shares_snapshot ? kluster_connection_in_snapshot(locker->shard)
@@ -59,12 +93,58 @@ kluster_find_rows(KlusterRowLocker *locker, const KlusterRowSearch *search)
 		kluster_before_read(&(KlusterRead){locker->shard, sql, locker->relid, true});
 	}
 	if (aside == NULL || search->needs_own_changes)
-		finder->results = list_make1(kluster_query_start(connection, sql, kluster_writing_level()));
+		add_query(finder, connection, sql);
 	if (aside != NULL)
-		finder->results = lappend(finder->results, kluster_query_start(aside, sql, kluster_writing_level()));
-	if (list_length(finder->results) > 1)
+		add_query(finder, aside, sql);
+	if (list_length(finder->queries) > 1)
 		finder->seen = kluster_make_digests();
 	return finder;
+}
+
+void
+kluster_start_finders(const List *finders)
+{
+	List *queries = NIL;
+	const ListCell *cell;
+	const ListCell *query;
+
+	foreach(cell, finders)
+	{
+		const KlusterFinder *finder = lfirst(cell);
+		uint64 types = list_length(finders) == 1 ? 0 : types_of(finder->locker);
+
+		foreach(query, finder->queries)
+			((KlusterPartQuery *) lfirst(query))->types = types;
+		queries = list_concat(queries, finder->queries);
+	}
+	kluster_start_together(queries, kluster_writing_level());
+	foreach(cell, finders)
+	{
+		KlusterFinder *finder = lfirst(cell);
+
+		foreach(query, finder->queries)
+			finder->results = lappend(finder->results, ((KlusterPartQuery *) lfirst(query))->result);
+	}
+}
+
+KlusterFinder *
+kluster_find_rows(KlusterRowLocker *locker, const KlusterRowSearch *search)
+{
+	KlusterFinder *finder = kluster_prepare_finder(locker, search);
+
+	kluster_start_finders(list_make1(finder));
+	return finder;
+}
+
+uint64
+kluster_count_found(const KlusterFinder *finder)
+{
+	uint64 rows = 0;
+	const ListCell *cell;
+
+	foreach(cell, finder->results)
+		rows += kluster_store_and_count(lfirst(cell));
+	return rows;
 }
 
 List *

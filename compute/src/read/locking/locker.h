@@ -107,6 +107,13 @@ typedef struct KlusterRowSearch
 /* Does not wait for the answer. */
 extern KlusterFinder *kluster_find_rows(KlusterRowLocker *locker, const KlusterRowSearch *search);
 
+/* The same in two steps, for the partitions of a table: their KlusterFinders share a request for each shard. */
+extern KlusterFinder *kluster_prepare_finder(KlusterRowLocker *locker, const KlusterRowSearch *search);
+extern void kluster_start_finders(const List *finders);
+
+/* Before the next function: how many rows the shard has returned. */
+extern uint64 kluster_count_found(const KlusterFinder *finder);
+
 /* The next KlusterFoundRows, in the current memory context; NIL at the end. */
 extern List *kluster_next_found(KlusterFinder *finder);
 

@@ -3,7 +3,10 @@
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "catalog/partition.h"
+#include "catalog/pg_inherits.h"
 #include "miscadmin.h"
 #include "utils/inval.h"
 #include "utils/rel.h"
@@ -12,6 +15,7 @@
 #include "read/statistics/analyze.h"
 #include "read/deparse.h"
 #include "read/statistics/estimate.h"
+#include "read/statistics/queries.h"
 #include "read/statistics/sample.h"
 #include "read/statistics/tally.h"
 #include "remote/statements/metadata.h"
@@ -22,6 +26,16 @@
 #define ROWS_OF_A_PAGE 100
 
 bool kluster_analyzes_in_background = false;
+
+/* The partitions of the table that is being analyzed. PostgreSQL asks for the sizes of all, and then for their rows, in one memory context. */
+typedef struct Parts
+{
+	List *samples; /* KlusterPartSamples */
+	bool are_sampled;
+	MemoryContextCallback forget;
+} Parts;
+
+static Parts *parts = NULL;
 
 /* PostgreSQL also takes rows of a partition for the tables above it. Only the lock tells which table gets statistics. */
 static bool
@@ -59,15 +73,130 @@ note_if_analyzed(Oid relid, double rows)
 	CacheInvalidateRelcacheByRelid(relid);
 }
 
+static BlockNumber
+pages_for(double rows)
+{
+	return 1 + (BlockNumber) (rows / ROWS_OF_A_PAGE);
+}
+
+static void
+forget_parts(void *of)
+{
+	if (parts == of)
+		parts = NULL;
+}
+
+static void
+estimate_on(uint32 shard, const List *samples)
+{
+	KlusterQueries queries = {.shard = shard, .columns = "1", .source = ""};
+	List *asked = NIL;
+	const double *rows;
+	const ListCell *cell;
+
+	foreach(cell, samples)
+	{
+		const KlusterTable *table = kluster_table(((KlusterPartSample *) lfirst(cell))->relid);
+		StringInfoData name;
+
+		if (kluster_reading_shard(table->shard) != shard)
+			continue;
+		initStringInfo(&name);
+		kluster_append_table(&name, table);
+		queries.endings = lappend(queries.endings, name.data);
+		asked = lappend(asked, lfirst(cell));
+	}
+	rows = kluster_estimate_queries(&queries);
+	foreach(cell, asked)
+		((KlusterPartSample *) lfirst(cell))->total = rows[foreach_current_index(cell)];
+}
+
+static void
+begin_parts(Oid table)
+{
+	Parts *begun = palloc0(sizeof(Parts));
+	List *shards = NIL;
+	ListCell *cell;
+
+	foreach(cell, find_all_inheritors(table, AccessShareLock, NULL))
+		if (kluster_is_managed(lfirst_oid(cell)))
+		{
+			begun->samples = lappend(begun->samples, palloc0(sizeof(KlusterPartSample)));
+			((KlusterPartSample *) llast(begun->samples))->relid = lfirst_oid(cell);
+			shards =
+				list_append_unique_oid(shards, kluster_reading_shard(kluster_table(lfirst_oid(cell))->shard));
+		}
+	foreach(cell, shards)
+		estimate_on(lfirst_oid(cell), begun->samples);
+	begun->forget = (MemoryContextCallback){forget_parts, begun};
+	MemoryContextRegisterResetCallback(CurrentMemoryContext, &begun->forget);
+	parts = begun;
+}
+
+static KlusterPartSample *
+known_part(Oid relid)
+{
+	ListCell *cell;
+
+	foreach(cell, parts == NULL ? NIL : parts->samples)
+		if (((KlusterPartSample *) lfirst(cell))->relid == relid)
+			return lfirst(cell);
+	return NULL;
+}
+
+/* NULL unless its rows are taken for a table above it. */
+static KlusterPartSample *
+find_part(Relation relation)
+{
+	Oid relid = RelationGetRelid(relation);
+	ListCell *cell;
+
+	if (!relation->rd_rel->relispartition || is_analyzed(relid) || !kluster_is_managed(relid))
+		return NULL;
+	foreach(cell, known_part(relid) == NULL ? get_partition_ancestors(relid) : NIL)
+		if (is_analyzed(lfirst_oid(cell)))
+		{
+			begin_parts(lfirst_oid(cell));
+			break;
+		}
+	return known_part(relid);
+}
+
+/* PostgreSQL divides the wanted rows by the pages, so the first partition tells the shares of all. Returns -1 if it has no sample. */
+static int
+take_part(KlusterPartSample *part, HeapTuple *rows, int wanted, double *total)
+{
+	double per_page = (double) wanted / pages_for(part->total);
+	int count;
+	ListCell *cell;
+
+	foreach(cell, parts->are_sampled ? NIL : parts->samples)
+		((KlusterPartSample *) lfirst(cell))->wanted =
+			(int) ceil(per_page * pages_for(((KlusterPartSample *) lfirst(cell))->total));
+	if (!parts->are_sampled)
+		kluster_sample_together(parts->samples);
+	parts->are_sampled = true;
+	if (part->rows == NULL)
+		return -1;
+	count = Min(part->count, wanted);
+	for (int i = 0; i < count; i++)
+		rows[i] = part->rows[(int64) i * part->count / count];
+	part->rows = NULL;
+	*total = part->total;
+	return count;
+}
+
 static int
 acquire_rows(Relation relation, int level, HeapTuple *rows, int wanted, double *total, double *dead)
 {
-	int count;
+	KlusterPartSample *part = known_part(RelationGetRelid(relation));
+	int count = part == NULL ? -1 : take_part(part, rows, wanted, total);
 	ListCell *cell;
 
 	if (is_analyzed(RelationGetRelid(relation)) && kluster_is_managed(RelationGetRelid(relation)))
 		analyze_at_shard(RelationGetRelid(relation));
-	count = kluster_sample(relation, rows, wanted, total);
+	if (count < 0)
+		count = kluster_sample(relation, rows, wanted, total);
 	*dead = 0;
 	note_if_analyzed(RelationGetRelid(relation), *total);
 	foreach(cell,
@@ -81,8 +210,10 @@ acquire_rows(Relation relation, int level, HeapTuple *rows, int wanted, double *
 bool
 kluster_analyze(Relation relation, AcquireSampleRowsFunc *function, BlockNumber *pages)
 {
+	const KlusterPartSample *part = find_part(relation);
+
 	*function = acquire_rows;
-	*pages =
-		1 + (BlockNumber) (kluster_rows_at_shard(kluster_table(RelationGetRelid(relation))) / ROWS_OF_A_PAGE);
+	*pages = pages_for(part != NULL ? part->total
+									: kluster_rows_at_shard(kluster_table(RelationGetRelid(relation))));
 	return true;
 }

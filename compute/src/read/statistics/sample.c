@@ -6,17 +6,21 @@
 #include <math.h>
 
 #include "access/htup_details.h"
+#include "access/table.h"
 #include "common/pg_prng.h"
 #include "miscadmin.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
 #include "read/deparse.h"
+#include "read/partitions/together.h"
 #include "read/statistics/estimate.h"
 #include "read/statistics/queries.h"
 #include "read/statistics/ranges.h"
 #include "read/statistics/sample.h"
 #include "remote/connection.h"
+#include "remote/connections/level.h"
+#include "remote/connections/settle.h"
 #include "table/keys/overflow.h"
 #include "table/mirrors.h"
 #include "types/value.h"
@@ -24,6 +28,10 @@
 /* A table is read completely if it has at most this many times the wanted rows, or at most the second number of rows. */
 #define SMALL_FACTOR 2
 #define ALWAYS_SMALL 200
+
+/* The shard scans a partition of up to so many times the wanted rows, and returns a few more than these. */
+#define SCANNED_FACTOR 20
+#define SPARE_FACTOR 1.1
 
 #define WANTED_PER_PLACE 5
 #define PLACES_PER_RANGE 24
@@ -136,22 +144,26 @@ in_table_order(const ListCell *first, const ListCell *second)
 	return (one->position > other->position) - (one->position < other->position);
 }
 
-/* Chooses among the rows of a query with equal probability. Returns their number; -1 if they take too much memory. */
-static double
-scan(Sample *sample, const char *ending)
+static char *
+scan_text(const Sample *sample, const char *ending)
 {
 	StringInfoData sql;
-	KlusterResult *result;
-	char **values;
-	unsigned long *lengths;
-	double seen = 0;
 
 	initStringInfo(&sql);
 	appendStringInfo(&sql, "SELECT %s FROM ", sample->columns);
 	kluster_append_table(&sql, sample->table);
 	appendStringInfo(&sql, " %s", ending);
-	result = kluster_query(kluster_connection(kluster_reading_shard(sample->table->shard), KLUSTER_READ),
-						   sql.data);
+	return sql.data;
+}
+
+/* Chooses among the rows of a query with equal probability. Returns their number; -1 if they take too much memory. */
+static double
+choose_rows(Sample *sample, KlusterResult *result)
+{
+	char **values;
+	unsigned long *lengths;
+	double seen = 0;
+
 	for (; sample->bytes_left > 0 && kluster_fetch(result, &values, &lengths); seen++)
 	{
 		double slot =
@@ -170,21 +182,43 @@ scan(Sample *sample, const char *ending)
 			lfirst(list_nth_cell(sample->taken, (int) slot)) = taken;
 		}
 	}
-	kluster_end_query(kluster_reading_shard(sample->table->shard), result);
 	list_sort(sample->taken, in_table_order);
 	return sample->bytes_left > 0 ? seen : -1;
+}
+
+static double
+scan(Sample *sample, const char *ending)
+{
+	uint32 shard = kluster_reading_shard(sample->table->shard);
+	KlusterResult *result = kluster_query(kluster_connection(shard, KLUSTER_READ), scan_text(sample, ending));
+	double seen = choose_rows(sample, result);
+
+	kluster_end_query(shard, result);
+	return seen;
+}
+
+static int64
+most_to_read(const Sample *sample)
+{
+	return Max((int64) sample->wanted * SMALL_FACTOR, ALWAYS_SMALL);
+}
+
+/* The margin is for the error of the estimate. */
+static bool
+is_small(const Sample *sample, double total)
+{
+	return total <= most_to_read(sample) * 0.75;
 }
 
 /* Returns false, and takes nothing, if the table is larger than its estimate or has very long rows. */
 static bool
 read_small_table(Sample *sample, double *total)
 {
-	int64 most = Max((int64) sample->wanted * SMALL_FACTOR, ALWAYS_SMALL);
+	int64 most = most_to_read(sample);
 	double seen;
 	ListCell *cell;
 
-	/* The margin is for the error of the estimate. */
-	if (*total > most * 0.75)
+	if (!is_small(sample, *total))
 		return false;
 	seen = scan(sample, psprintf("LIMIT " INT64_FORMAT, most + 1));
 	if (seen >= 0 && seen <= most)
@@ -320,19 +354,38 @@ read_random_places(Sample *sample, double *total)
 		search_ranges(sample, ranges, places);
 }
 
+static Sample
+begin_sample(Relation relation, int wanted)
+{
+	Sample sample = {.relation = relation,
+					 .table = kluster_table(RelationGetRelid(relation)),
+					 .wanted = wanted,
+					 .bytes_left = LEAST_BYTES + maintenance_work_mem * 1024.0 * wanted / USUAL_ROWS,
+					 .scratch = AllocSetContextCreate(CurrentMemoryContext, "kluster sampled row",
+													  ALLOCSET_DEFAULT_SIZES)};
+
+	prepare_columns(&sample);
+	return sample;
+}
+
+static int
+copy_rows(const Sample *sample, HeapTuple *rows)
+{
+	int count = Min(list_length(sample->taken), sample->wanted);
+
+	for (int i = 0; i < count; i++)
+		rows[i] = heap_copytuple(((Taken *) list_nth(sample->taken, i))->row);
+	return count;
+}
+
 int
 kluster_sample(Relation relation, HeapTuple *rows, int wanted, double *total)
 {
 	MemoryContext own = AllocSetContextCreate(CurrentMemoryContext, "kluster sample", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext caller = MemoryContextSwitchTo(own);
-	Sample sample = {.relation = relation,
-					 .table = kluster_table(RelationGetRelid(relation)),
-					 .wanted = wanted,
-					 .bytes_left = LEAST_BYTES + maintenance_work_mem * 1024.0 * wanted / USUAL_ROWS,
-					 .scratch = AllocSetContextCreate(own, "kluster sampled row", ALLOCSET_DEFAULT_SIZES)};
+	Sample sample = begin_sample(relation, wanted);
 	int count;
 
-	prepare_columns(&sample);
 	*total = kluster_rows_at_shard(sample.table);
 	if (!read_small_table(&sample, total))
 	{
@@ -343,10 +396,89 @@ kluster_sample(Relation relation, HeapTuple *rows, int wanted, double *total)
 			read_without_key(&sample, total);
 	}
 	MemoryContextSwitchTo(caller);
-	count = Min(list_length(sample.taken), wanted);
-	for (int i = 0; i < count; i++)
-		rows[i] = heap_copytuple(((Taken *) list_nth(sample.taken, i))->row);
+	count = copy_rows(&sample, rows);
 	MemoryContextDelete(own);
 	*total = Max(rint(*total), count);
 	return count;
+}
+
+typedef struct PartScan
+{
+	KlusterPartQuery query; /* first, so that a list of these is one of queries */
+	KlusterPartSample *part;
+	Sample sample;
+	double fraction; /* of the rows that the shard returns */
+} PartScan;
+
+static PartScan *
+begin_part_scan(KlusterPartSample *part)
+{
+	PartScan *scan = palloc0(sizeof(PartScan));
+	Relation relation = table_open(part->relid, NoLock);
+
+	scan->part = part;
+	scan->sample = begin_sample(relation, part->wanted);
+	scan->fraction = is_small(&scan->sample, part->total) ? 1 : part->wanted * SPARE_FACTOR / part->total;
+	scan->query.sql = scan_text(&scan->sample, psprintf("WHERE RAND() < %.12f LIMIT " INT64_FORMAT,
+														scan->fraction, most_to_read(&scan->sample) + 1));
+	scan->query.connection =
+		kluster_connection(kluster_reading_shard(scan->sample.table->shard), KLUSTER_READ);
+	scan->query.context = CurrentMemoryContext;
+	for (int i = 0; i < RelationGetDescr(relation)->natts; i++)
+	{
+		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(relation), i);
+
+		if (!column->attisdropped)
+			scan->query.types =
+				kluster_with_field_type(scan->query.types, column->atttypid, column->atttypmod);
+	}
+	return scan;
+}
+
+/* A partition gets no sample if its estimate was far off, or if its rows are very long. */
+static void
+end_part_scan(PartScan *scan, MemoryContext lasting)
+{
+	MemoryContext own = AllocSetContextCreate(CurrentMemoryContext, "kluster sample", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext caller = MemoryContextSwitchTo(own);
+	double seen = choose_rows(&scan->sample, scan->query.result);
+	KlusterPartSample *part = scan->part;
+
+	kluster_close(scan->query.result);
+	MemoryContextSwitchTo(lasting);
+	if (seen <= most_to_read(&scan->sample) && seen >= (scan->fraction == 1 ? 0 : part->wanted / 2))
+	{
+		part->rows = palloc(sizeof(HeapTuple) * part->wanted);
+		part->count = copy_rows(&scan->sample, part->rows);
+		part->total = rint(seen / scan->fraction);
+	}
+	MemoryContextSwitchTo(caller);
+	MemoryContextDelete(own);
+	table_close(scan->sample.relation, NoLock);
+}
+
+void
+kluster_sample_together(const List *parts)
+{
+	MemoryContext own =
+		AllocSetContextCreate(CurrentMemoryContext, "kluster samples", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext caller = MemoryContextSwitchTo(own);
+	List *scans = NIL;
+	const ListCell *cell;
+
+	foreach(cell, parts)
+	{
+		KlusterPartSample *part = lfirst(cell);
+
+		if (part->wanted > 0 && part->total <= Max((double) part->wanted * SCANNED_FACTOR, ALWAYS_SMALL))
+			scans = lappend(scans, begin_part_scan(part));
+	}
+	kluster_start_together(scans, kluster_writing_level());
+	foreach(cell, scans)
+		end_part_scan(lfirst(cell), caller);
+	/* As kluster_end_query() does. */
+	foreach(cell, scans)
+		kluster_settle(((PartScan *) lfirst(cell))->query.connection, 0);
+	MemoryContextSwitchTo(caller);
+	MemoryContextDelete(own);
 }

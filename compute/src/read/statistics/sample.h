@@ -12,9 +12,23 @@
 #include "postgres.h"
 
 #include "access/htup.h"
+#include "nodes/pg_list.h"
 #include "utils/relcache.h"
 
 /* Stores up to `wanted` rows in the order of the table, and returns their number. `total` gets the size of the table. */
 extern int kluster_sample(Relation relation, HeapTuple *rows, int wanted, double *total);
+
+/* The part of a partition in the sample for its table. */
+typedef struct KlusterPartSample
+{
+	Oid relid;	  /* is locked */
+	double total; /* at first an estimate */
+	int wanted;
+	HeapTuple *rows; /* NULL: it needs kluster_sample() */
+	int count;
+} KlusterPartSample;
+
+/* Samples those of the KlusterPartSamples for which a scan is cheaper than random places, with one request for each shard. */
+extern void kluster_sample_together(const List *parts);
 
 #endif

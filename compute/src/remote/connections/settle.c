@@ -93,7 +93,7 @@ skip_few_rows(KlusterConnection *connection)
 }
 
 /*
- * Waits briefly for the statement of kluster_execute_later(), normally a batch that takes some milliseconds.
+ * Waits briefly for a short query, or for the statement of kluster_execute_later(), normally a batch that takes some milliseconds.
  */
 static bool
 ends_soon(KlusterConnection *connection, KlusterOutcome *outcome)
@@ -146,6 +146,8 @@ kluster_settle_reply(KlusterConnection *connection, TimestampTz until)
 			(void) kluster_skip_reply(connection, until);
 		return;
 	}
+	if (connection->answers_soon && ends_soon(connection, &outcome))
+		(void) kluster_advance_to_rows(connection, &outcome, until);
 	if (kluster_finish_short_reply(connection))
 		return;
 	if (until == 0)

@@ -106,6 +106,7 @@ struct KlusterConnection
 	bool in_next;		   /* suspended between two answers of one reply */
 	int query_failed;	   /* what sending the statement said, when it ended at once */
 	bool in_reply;		   /* a statement was sent whose results were not all read */
+	bool answers_soon;	   /* it is one short query, so a wait for its end is cheaper than stopping it */
 	int reply_level;	   /* nesting level of the subtransaction that waits for them */
 	MYSQL_RES *rows;	   /* rows that are still on their way */
 	KlusterResult *stream; /* the result that reads them; NULL: none */

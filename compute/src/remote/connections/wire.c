@@ -119,6 +119,7 @@ kluster_send_aside(KlusterConnection *connection, const char *text, TimestampTz 
 	kluster_free_rows(connection);
 	connection->explained = 0;
 	connection->in_reply = true;
+	connection->answers_soon = false;
 	connection->reply_level = kluster_writing_level();
 	connection->in_next = false;
 	if (!kluster_start_prepared(connection, text, &outcome.failed))

@@ -53,6 +53,17 @@ struct KlusterResult
 	ErrorData *error; /* that follows them; NULL: none */
 	char **values;
 	unsigned long *lengths;
+
+	/* Of one that is divided. */
+	KlusterResult **shares; /* NULL for those that are closed */
+	int parts;
+	int open_shares;
+	int reached; /* the part of the last row; `parts` at the end */
+
+	/* Of a share. Its store has the rows that others have met on their way. */
+	KlusterResult *whole;
+	int part;
+	uint64 passed_rows; /* that are still in the store */
 };
 
 /* In kB, like work_mem. */
@@ -69,6 +80,11 @@ forget_result(void *argument)
 
 	if (result->connection->stream == result)
 		result->connection->stream = NULL;
+	if (result->whole != NULL)
+		result->whole->shares[result->part] = NULL;
+	for (int i = 0; i < result->parts; i++)
+		if (result->shares[i] != NULL)
+			result->shares[i]->whole = NULL;
 	if (result->slot != NULL)
 	{
 		ExecDropSingleTupleTableSlot(result->slot);
@@ -95,23 +111,30 @@ send_query(KlusterResult *result)
 	connection->reply_level = result->level;
 }
 
-KlusterResult *
-kluster_start_result(KlusterConnection *connection, const char *sql, int level)
+static KlusterResult *
+new_result(KlusterConnection *connection)
 {
-	MemoryContext context;
-	KlusterResult *result;
+	MemoryContext context =
+		AllocSetContextCreate(CurrentMemoryContext, "kluster result", ALLOCSET_SMALL_SIZES);
+	KlusterResult *result = MemoryContextAllocZero(context, sizeof(KlusterResult));
 
-	KLUSTER_ASSERT(!connection->in_reply);
-	context = AllocSetContextCreate(CurrentMemoryContext, "kluster result", ALLOCSET_SMALL_SIZES);
-	result = MemoryContextAllocZero(context, sizeof(KlusterResult));
 	result->connection = connection;
 	result->context = context;
 	result->owner = CurrentResourceOwner;
 	result->forget.func = forget_result;
 	result->forget.arg = result;
 	MemoryContextRegisterResetCallback(context, &result->forget);
+	return result;
+}
+
+KlusterResult *
+kluster_start_result(KlusterConnection *connection, const char *sql, int level)
+{
+	KlusterResult *result = new_result(connection);
+
+	KLUSTER_ASSERT(!connection->in_reply);
 	result->first = kluster_serves_client(connection) && !connection->begun;
-	result->sql = MemoryContextStrdup(context, sql);
+	result->sql = MemoryContextStrdup(result->context, sql);
 	result->level = level;
 	send_query(result);
 	/*
@@ -324,9 +347,80 @@ kluster_read_as_series(KlusterResult *result)
 	result->is_series = true;
 }
 
+void
+kluster_divide_result(KlusterResult *whole, int parts)
+{
+	whole->shares = MemoryContextAllocZero(whole->context, sizeof(KlusterResult *) * parts);
+	whole->parts = parts;
+	if (whole->connection->stream == whole && strlen(whole->text) == strlen(whole->sql))
+		whole->connection->answers_soon = true;
+}
+
+KlusterResult *
+kluster_share_of(KlusterResult *whole, int part)
+{
+	KlusterResult *share = new_result(whole->connection);
+
+	KLUSTER_ASSERT(part < whole->parts && whole->shares[part] == NULL);
+	share->whole = whole;
+	share->part = part;
+	whole->shares[part] = share;
+	whole->open_shares++;
+	return share;
+}
+
+static void pass_row(KlusterResult *share, char **values, unsigned long *lengths);
+
+static bool
+receive_share(const KlusterResult *share, char ***values, unsigned long **lengths)
+{
+	KlusterResult *whole = share->whole;
+
+	while (whole->reached <= share->part)
+	{
+		int part = kluster_fetch(whole, values, lengths) ? atoi((*values)[whole->columns - 1]) : whole->parts;
+
+		KLUSTER_ASSERT(part >= whole->reached && part <= whole->parts);
+		whole->reached = part;
+		if (part == share->part)
+			return true;
+		if (part < whole->parts && whole->shares[part] != NULL)
+			pass_row(whole->shares[part], *values, *lengths);
+	}
+	return false;
+}
+
+static bool
+fetch_share(KlusterResult *share, char ***values, unsigned long **lengths)
+{
+	if (share->passed_rows == 0)
+		return receive_share(share, values, lengths);
+	share->passed_rows--;
+	return fetch_stored(share, values, lengths) == KLUSTER_ROW;
+}
+
+uint64
+kluster_store_and_count(KlusterResult *result)
+{
+	char **values;
+	unsigned long *lengths;
+
+	if (result->whole == NULL)
+	{
+		if (result->store == NULL)
+			kluster_store_aside(result);
+		return (uint64) tuplestore_tuple_count(result->store);
+	}
+	while (receive_share(result, &values, &lengths))
+		pass_row(result, values, lengths);
+	return result->passed_rows;
+}
+
 int
 kluster_columns(KlusterResult *result)
 {
+	if (result->whole != NULL)
+		return kluster_columns(result->whole) - 1;
 	result->busy = true;
 	start_reading(result, true);
 	result->busy = false;
@@ -338,6 +432,8 @@ kluster_fetch(KlusterResult *result, char ***values, unsigned long **lengths)
 {
 	KlusterFetch fetched;
 
+	if (result->whole != NULL)
+		return fetch_share(result, values, lengths);
 	result->busy = true;
 	fetched = fetch(result, true, values, lengths);
 	result->busy = false;
@@ -349,6 +445,7 @@ kluster_try_fetch(KlusterResult *result, char ***values, unsigned long **lengths
 {
 	KlusterFetch fetched;
 
+	KLUSTER_ASSERT(result->whole == NULL);
 	result->busy = true;
 	fetched = fetch(result, false, values, lengths);
 	result->busy = false;
@@ -358,7 +455,7 @@ kluster_try_fetch(KlusterResult *result, char ***values, unsigned long **lengths
 bool
 kluster_is_receiving(const KlusterResult *result)
 {
-	return result->connection->stream == result;
+	return result->connection->stream == (result->whole != NULL ? result->whole : result);
 }
 
 bool
@@ -379,7 +476,7 @@ kluster_is_result_in(const KlusterResult *result, MemoryContext context)
 pgsocket
 kluster_result_socket(KlusterResult *result)
 {
-	if (result->store != NULL || result->ended || result->connection->mysql == NULL)
+	if (result->store != NULL || result->ended || result->whole != NULL || result->connection->mysql == NULL)
 		return PGINVALID_SOCKET;
 	return mysql_get_socket(result->connection->mysql);
 }
@@ -404,6 +501,8 @@ kluster_check_source(KlusterResult *result)
 void
 kluster_close(KlusterResult *result)
 {
+	if (result->whole != NULL && --result->whole->open_shares == 0)
+		kluster_close(result->whole);
 	/* Its file on disk belongs to the transaction, whose end would report it as missing. */
 	if (result->store != NULL)
 		tuplestore_end(result->store);
@@ -450,6 +549,21 @@ store_row(KlusterResult *result, Tuplestorestate *store, MemoryContext scratch, 
 	tuplestore_putvalues(store, result->slot->tts_tupleDescriptor, values, nulls);
 	MemoryContextSwitchTo(caller);
 	MemoryContextReset(scratch);
+}
+
+static void
+pass_row(KlusterResult *share, char **values, unsigned long *lengths)
+{
+	MemoryContext caller = MemoryContextSwitchTo(share->context);
+	MemoryContext scratch = AllocSetContextCreate(share->context, "kluster row", ALLOCSET_DEFAULT_SIZES);
+
+	share->columns = share->whole->columns - 1;
+	if (share->store == NULL)
+		share->store = make_store(share);
+	store_row(share, share->store, scratch, values, lengths);
+	share->passed_rows++;
+	MemoryContextSwitchTo(caller);
+	MemoryContextDelete(scratch);
 }
 
 /* The error about a value belongs to the reader, who may never come to that row. Such a statement changes nothing in its transaction. */

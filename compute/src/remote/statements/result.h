@@ -9,6 +9,18 @@
 /* Like kluster_query_start(), for a connection that is free. */
 extern KlusterResult *kluster_start_result(KlusterConnection *connection, const char *sql, int level);
 
+/*
+ * For a query whose last field numbers its parts from 0, in ascending order. Its rows are then read only through the results of the next
+ * function, which lack that field, and only by kluster_fetch(). It is closed with the last of them.
+ */
+extern void kluster_divide_result(KlusterResult *whole, int parts);
+
+/* In the current memory context. */
+extern KlusterResult *kluster_share_of(KlusterResult *whole, int part);
+
+/* Call it before the first fetch. Stores the rows locally, and returns their number. */
+extern uint64 kluster_store_and_count(KlusterResult *result);
+
 /* Do its rows still come from the connection? EXPLAIN ANALYZE discards them before their scan ends. */
 extern bool kluster_is_receiving(const KlusterResult *result);
 
