@@ -35,6 +35,7 @@ export const benches: Readonly<Record<string, Bench>> = {
   standby: async (options) => (await import('./standby.ts')).benchStandby(options),
   statements: async (options) => (await import('./statements.ts')).benchStatements(options),
   tables: async (options) => (await import('./tables.ts')).benchTables(options),
+  tenants: async (options) => (await import('./tenants.ts')).benchTenants(options),
   tpch: async (options) => (await import('./distributed.ts')).benchTpch(options),
   update: async (options) => (await import('./update.ts')).benchUpdate(options),
 };

@@ -16,7 +16,7 @@ export interface BenchOptions {
   readonly haMode: 'rbr' | 'mgr' | undefined;
   /** Scale factor of `tpch`; default: 0.1. */
   readonly scale: number | undefined;
-  /** A further server for `tpcc`, `tpch` and `distributed`. */
+  /** A further server for `tpcc`, `tpch`, `distributed` and `tenants`. */
   readonly peer: Login | undefined;
   /** The path of go-tpc, which then drives TPC-C; default: the driver in test/support/tpcc. */
   readonly goTpc: string | undefined;

@@ -19,6 +19,7 @@ export const names = { postgres: 'PostgreSQL', peer: 'peer', kluster: 'Kluster' 
 
 export interface Servers {
   readonly directory: string;
+  readonly installation: BenchInstallation;
   readonly postgres: Subject;
   readonly peer: Subject | undefined;
   readonly kluster: Subject;
@@ -26,18 +27,19 @@ export interface Servers {
   readonly all: readonly Subject[];
 }
 
-/** Shards without replicas, and one compute node. `megabytes`: the cache of each shard. */
+/** Shards without replicas. `megabytes`: the cache of each shard. */
 export async function createCluster(
   installation: BenchInstallation,
   name: string,
   shards: number,
   megabytes: number,
+  computeNodes = 1,
 ): Promise<Subject> {
   const { job } = await installation.run('create_cluster', {
     ha_mode: 'no_rep',
     shards: String(shards),
     nodes: '1',
-    comps: '1',
+    comps: String(computeNodes),
     innodb_size: String(megabytes),
   });
   const url = await installation.urlOf('--cluster', String(Number(job.attachment?.['cluster_id'])));
@@ -49,11 +51,18 @@ export async function createCluster(
 export async function withServers<T>(
   peerLogin: Login | undefined,
   work: (servers: Servers) => Promise<T>,
+  computeNodes = 1,
 ): Promise<T> {
   const peer = peerLogin && (await Subject.at(names.peer, peerLogin));
   const measure = async (directory: string): Promise<T> => {
     const installation = await BenchInstallation.start(directory, addresses);
-    const kluster = await createCluster(installation, names.kluster, shardCount, cacheMegabytes);
+    const kluster = await createCluster(
+      installation,
+      names.kluster,
+      shardCount,
+      cacheMegabytes,
+      computeNodes,
+    );
     const [home, { uid, gid }] = [join(directory, 'plain'), await engineUser()];
     await mkdir(home);
     await chown(home, uid, gid);
@@ -66,7 +75,7 @@ export async function withServers<T>(
     try {
       const postgres = await Subject.at(names.postgres, { ...plain.address, ...local });
       const all = [postgres, ...(peer === undefined ? [] : [peer]), kluster];
-      return await work({ directory, postgres, peer, kluster, all });
+      return await work({ directory, installation, postgres, peer, kluster, all });
     } finally {
       // A killed server would leave its shared memory behind.
       await plain.stop();

@@ -161,6 +161,15 @@ describe('npm run bench', { timeout: longestBenchMs }, () => {
     });
   });
 
+  it('tenants: runs an application on distributed tables with every default', async () => {
+    expect(await benchFigures('tenants')).toMatchObject({
+      figures: {
+        'delete a tenant by cascade: Kluster': positive,
+        'insert with a global key ÷ without, 2 shards': positive,
+      },
+    });
+  });
+
   it('replicas: compares three nodes with the primary alone', async () => {
     expect(await benchFigures('replicas')).toMatchObject({ figures: { 'any: ÷ primary': positive } });
   });
