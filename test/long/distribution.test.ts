@@ -181,7 +181,10 @@ describe('beside writers', () => {
     await session.query(`INSERT INTO large SELECT -i, -i, i FROM generate_series(1, ${String(largeRows)}) i`);
     await session.query('CREATE VIEW written AS SELECT * FROM large WHERE id > 0');
     await session.query('SET kluster.online_rewrites_only = on');
-    await cluster.whileWriting('written', () => session.query('ALTER TABLE large SET (distribute_by = id)'));
+    await cluster.whileWriting('written', async () => {
+      await session.query('ALTER TABLE large SET (distribute_by = id)');
+      await session.query('ALTER TABLE large SET (distribute_by = n)');
+    });
     expect(
       await cluster.row('SELECT count(*)::int AS n FROM large WHERE n = -id AND code = id::text'),
     ).toEqual({
