@@ -105,3 +105,83 @@ alter table only t alter note type int using 1
 B: select sum(price), sum(more) from t where price > 10
 K: alter table t2 set (partitions = 2); alter table t alter id type text; alter table t2 set (distribute_by = price, partitions = 3); alter table t alter id type int using id::int
 B: select id from t where month = 2 and price in (2, 6, 10)
+
+-- case: redistribution-keeps-what-partitioned-tables-lack
+create table room(id int primary key); insert into room values (1), (2); create table log(what text)
+create table t(id int primary key, room int, during int4range, exclude using gist (during with &&)); insert into t select g, g % 3 + 1, int4range(g * 10, g * 10 + 5) from generate_series(1, 20) g
+create function note() returns trigger language plpgsql as $$ begin insert into log values (tg_name || tg_table_name); return null; end $$
+K: alter table t set (distribute_by = id, partitions = 2)
+alter table t add constraint t_room_fkey foreign key (room) references room not valid, cluster on t_pkey, add number int generated always as identity
+create constraint trigger late after insert on t deferrable initially deferred for each row execute function note(); create trigger each_row after insert on t referencing new table as added for each row execute function note()
+K: alter table t set (distribute_by = room, partitions = 3)
+B: insert into t values (21, 1, '[11,12)')
+B: insert into t values (21, 3, '[1,2)')
+B: insert into t values (21, 1, '[1,2)') returning number
+alter table t alter room type numeric
+alter table t alter room type bigint using room + 0
+B: insert into t values (22, 2, '[0,2)')
+alter table t validate constraint t_room_fkey
+K: alter table t reset (distribute_by)
+B: insert into t values (22, 2, '[0,2)')
+B: insert into t values (22, 2, '[2,3)'); table log
+select conname, convalidated from pg_constraint where conrelid = 't'::regclass and contype <> 'n' order by 1
+select indexrelid::regclass from pg_index where indisclustered
+table log
+
+-- case: global-key-with-another-type
+create collation ci (provider = icu, locale = 'und-u-ks-level2', deterministic = false)
+create table t(id int primary key, k int, name varchar(9) unique); insert into t select g, g, chr(64 + g) from generate_series(1, 26) g; insert into t select g + 26, g + 26, chr(96 + g) from generate_series(1, 1) g
+K: alter table t set (distribute_by = k, partitions = 4)
+alter table t alter id type bigint, alter name type text
+B: insert into t values (3, 100, 'new')
+alter table t alter name type text collate ci
+update t set k = 28 where id = 27
+alter table t alter name type text collate ci
+alter table t alter id type int using id % 26
+
+-- case: shard-level-keys-of-partitions
+create table kind(id int primary key); insert into kind values (1), (2)
+create table t(id int primary key, kind int, k int); insert into t select g, g % 2 + 1, -g from generate_series(1, 30) g
+K: alter table t set (distribute_by = id, partitions = 2)
+alter table t add foreign key (kind) references kind on delete cascade
+alter table t alter id type text
+B: insert into t values ('x', 3)
+begin; alter table t alter id type int using id::int + 1; rollback
+begin
+K: alter table t set (distribute_by = k)
+rollback
+B: insert into t values ('x', 3)
+K: alter table t set (distribute_by = k)
+B: insert into t values ('x', 3)
+B: delete from kind where id = 1; select count(*) from t
+drop table kind cascade
+
+-- case: redistribution-with-deferred-keys-and-another-owner
+create role heir; grant heir to current_user; create schema s; grant all on schema s to heir
+create table s.p(id int primary key, k int); create table s.c(p int references s.p deferrable initially deferred); insert into s.p select g, g from generate_series(1, 9) g
+K: alter table s.p set (distribute_by = id, partitions = 2); alter table s.c set (distribute_by = p, partitions = 2)
+alter table s.p owner to heir
+set role heir
+K: alter table s.p set (distribute_by = k)
+reset role; begin; insert into s.c values (3); delete from s.p where id = 5
+K: alter table s.p set (partitions = 3)
+insert into s.c values (5); commit
+B: select * from s.c
+set role heir
+K: alter table s.p reset (distribute_by)
+reset role; select relname, relowner::regrole from pg_class where relnamespace = 's'::regnamespace and relname like 'p%' and relname not like 'p\_p_' order by 1
+alter table s.p rename to q; alter table s.q add x int default 4; truncate s.q cascade; insert into s.q values (1, 1); table s.q
+drop schema s cascade
+
+-- case: key-leaves-its-collation-and-domain
+create domain pos as int check (value > 0); create collation ci (provider = icu, locale = 'und-u-ks-level2', deterministic = false); create collation cc from "C"
+create table t(name varchar(20) collate cc primary key, n pos); insert into t select 'Name' || g, g from generate_series(1, 30) g
+K: alter table t set (distribute_by = name, partitions = 3)
+alter table t alter name type text; drop collation cc
+B: select n from t where name = 'Name7'
+alter table t alter name type text collate ci
+B: select n from t where name in ('NAME7', 'name8', 'nAme9')
+B: insert into t values ('name3', 1)
+K: alter table t set (distribute_by = n)
+alter table t alter n type bigint; drop domain pos; alter table t drop name; drop collation ci
+B: select * from t where n = 4

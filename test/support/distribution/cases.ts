@@ -92,6 +92,10 @@ export const refusedDistributions: readonly (readonly [string, string])[] = [
     `${detached}; ALTER TABLE t ATTACH PARTITION t_p1 FOR VALUES WITH (MODULUS 2, REMAINDER 1); ${by('b')}`,
     'you have added its partition',
   ],
+  [
+    `${distributed}; ALTER TABLE t_p0 ADD CHECK (b > 0); ALTER TABLE t ALTER a TYPE text`,
+    'would get other rows',
+  ],
   [`${detached}; ALTER TABLE t ALTER a TYPE text`, 'was detached'],
   [`${distributed}; ALTER TABLE t ALTER a TYPE json USING to_json(a)`, 'json has no hash function'],
   [

@@ -328,6 +328,23 @@ kluster_refuse_obstacles(Oid relid, const KlusterDistribution *distribution)
 }
 
 void
+kluster_refuse_moves_into(Oid part)
+{
+	ObjectAddress object;
+
+	if (kluster_has_own_object(part, &object) && OidIsValid(object.classId))
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST),
+			 errmsg(
+				 "cannot change the type of a distribution column of table \"%s\": %s belongs to its partition \"%s\"",
+				 get_rel_name(kluster_table_of_part(part)), getObjectDescription(&object, false),
+				 get_rel_name(part)),
+			 errdetail("The partition would get other rows."),
+			 errhint("Drop it, or define it for the table.")));
+}
+
+void
 kluster_refuse_local_children(Oid relid)
 {
 	StringInfoData names;

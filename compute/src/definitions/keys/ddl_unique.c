@@ -27,6 +27,7 @@
 #include "definitions/log/ddl_decision.h"
 #include "definitions/rewrite/rewrite_online.h"
 #include "definitions/tables/ddl_autocommit.h"
+#include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_rows.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/tables/owner_query.h"
@@ -225,6 +226,20 @@ kluster_note_global_key(Oid index)
 
 	foreach(cell, kluster_replaying() || excludes(index) ? NIL : global_keys_in(index))
 		kluster_check_when_settled(check_index, lfirst_oid(cell));
+}
+
+void
+kluster_note_retyped_key(Oid oid)
+{
+	Relation index = index_open(oid, AccessShareLock);
+	bool holds = kluster_retypings_keep_values() && kluster_is_plain_index(index);
+
+	for (int i = 0; holds && i < index->rd_index->indnkeyatts; i++)
+		holds = !OidIsValid(index->rd_indcollation[i]) ||
+				get_collation_isdeterministic(index->rd_indcollation[i]);
+	index_close(index, AccessShareLock);
+	if (!holds)
+		kluster_note_global_key(oid);
 }
 
 /* The manager attaches only partitions that it has copied from such a table. */

@@ -15,6 +15,9 @@ extern void kluster_note_unique_index(Oid index);
 /* The same for a unique index of a partitioned table, if it or one below it is a global key (table/global_key.h) or belongs to one. */
 extern void kluster_note_global_key(Oid index);
 
+/* The same for one that was defined again for new types. It needs no check if it compares the same values as before. */
+extern void kluster_note_retyped_key(Oid index);
+
 /* For all indexes of a table that has got a partition with rows. */
 extern void kluster_note_global_keys_of(Oid relid);
 

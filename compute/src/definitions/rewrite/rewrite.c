@@ -10,6 +10,7 @@
 
 #include "base/assertion.h"
 #include "constraints/violation.h"
+#include "definitions/distribution/obstacles.h"
 #include "definitions/keys/ddl_overflow.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
@@ -299,6 +300,7 @@ plan_moves(Oid relid, const List *known, List **counters)
 		KlusterTableShape *before = kluster_shape_at_shards(lfirst_oid(part));
 
 		KLUSTER_ASSERT(before != NULL);
+		kluster_refuse_moves_into(before->relid);
 		foreach(cell, known)
 			if (((const KlusterKnown *) lfirst(cell))->relid == before->relid)
 				(void) kluster_plan_rewrite(before, shape_for_copy(before), lfirst(cell), counters, spread);

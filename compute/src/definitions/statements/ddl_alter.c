@@ -81,7 +81,7 @@ typedef struct Key
 	bool is_clustered; /* as the index that it replaces */
 	bool is_identity;  /* the same for REPLICA IDENTITY */
 	bool is_former;	   /* it replaces an index */
-	bool is_promoted;  /* ... by USING INDEX */
+	bool has_held;	   /* ... that was valid */
 	char *constraint_comment; /* on the constraint that it replaces; NULL: none */
 } Key;
 
@@ -431,6 +431,7 @@ add_again(Alteration *alteration, Relation relation, Relation index)
 	char *constraint_comment =
 		OidIsValid(constraint) ? GetComment(constraint, ConstraintRelationId, 0) : NULL;
 	bool is_clustered = index->rd_index->indisclustered;
+	bool is_valid = index->rd_index->indisvalid;
 	bool is_identity = index->rd_index->indisreplident && kluster_follows_postgres();
 	Key *key = add_key(alteration, RelationGetRelid(relation), take_index(relation, index));
 
@@ -440,6 +441,7 @@ add_again(Alteration *alteration, Relation relation, Relation index)
 	key->is_clustered = is_clustered;
 	key->is_identity = is_identity;
 	key->is_former = true;
+	key->has_held = is_valid;
 	key->constraint_comment = constraint_comment;
 	return key;
 }
@@ -612,7 +614,6 @@ add_key_from_index(Alteration *alteration, const Constraint *constraint)
 	key = (kluster_follows_postgres() ? add_again(alteration, relation, index)
 									  : add_key(alteration, relid, take_index(relation, index)))
 			  ->index;
-	((Key *) llast(alteration->keys))->is_promoted = true;
 	relation_close(relation, NoLock);
 	CommandCounterIncrement();
 	key->isconstraint = true;
@@ -874,9 +875,10 @@ finish(Alteration *alteration)
 
 		key->index->relation = key->relid == alteration->relid ? alteration->name : NULL;
 		kluster_free_index_name(key->relid, key->index->idxname);
-		index = key->is_promoted && !alteration->retypes
-					? kluster_define_unchecked_index(key->relid, key->index)
-					: kluster_define_index(key->relid, key->index);
+		index = key->has_held ? kluster_define_unchecked_index(key->relid, key->index)
+							  : kluster_define_index(key->relid, key->index);
+		if (key->has_held && alteration->retypes)
+			kluster_note_retyped_key(index);
 		key->exclusion = excludes ? index : InvalidOid;
 		if (key->is_clustered)
 			mark_clustered(key->relid, get_rel_name(index));
