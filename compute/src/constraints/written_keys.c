@@ -3,7 +3,6 @@
  */
 #include "postgres.h"
 
-#include "access/xact.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
@@ -124,7 +123,7 @@ typedef struct Batch
 	int rows;
 } Batch;
 
-/* The search for a list also meets the locks of neighbouring values. Above READ COMMITTED, to follow that up would lock gaps. */
+/* For a list, MySQL reads all of a small index, and meets the locks of other values. They are no reason to wait. */
 static void
 ask_for_each_value(KlusterKeyProbe *probe)
 {
@@ -155,8 +154,9 @@ ask(Batch *batch)
 	ListCell *doubt;
 
 	kluster_probe_keys(batch->probes, " FOR SHARE");
-	foreach(probe, IsolationUsesXactSnapshot() ? batch->probes : NIL)
-		if (((const KlusterKeyProbe *) lfirst(probe))->has_met_lock)
+	foreach(probe, batch->probes)
+		if (((const KlusterKeyProbe *) lfirst(probe))->has_met_lock &&
+			list_length(((const KlusterKeyProbe *) lfirst(probe))->rows) > 1)
 			ask_for_each_value(lfirst(probe));
 	forboth(probe, batch->probes, owners, batch->owners)
 		foreach(owner, (List *) lfirst(owners))
