@@ -243,3 +243,22 @@ insert into slot values (301, '[7,9)')
 insert into slot values (7, '[400,401)')
 create table twin (like slot including all)
 insert into twin values (1, '[1,3)'), (2, '[2,4)')
+
+-- case: large-partitions-are-truncated-together
+create table pile (id int primary key, n int unique); insert into pile select i, i from generate_series(1, 40) i
+K: alter table pile set (distribute_by = id, partitions = 4); set kluster.small_table_rows = 0
+begin; alter table pile add more int; savepoint s; truncate pile; insert into pile values (1, 2, 3); table pile; rollback to s; select count(*) from pile; truncate pile; rollback
+B: select count(*), sum(n) from pile
+truncate pile
+B: insert into pile values (1, 1), (3, 1)
+B: insert into pile values (1, 1); table pile
+
+-- case: transition-tables-of-several-changes
+create table line (id int primary key, n int); create table seen (what text)
+K: alter table line set (distribute_by = id, partitions = 2)
+create function see() returns trigger language plpgsql as $$ begin insert into seen select concat_ws(' ', tg_op, new.id, count(*)) from fresh; return null; end $$
+create trigger added after insert on line referencing new table as fresh for each row when (new.n > 0) execute function see()
+with first as (insert into line values (1, 1), (3, 0) returning id) insert into line select id + 10, 1 from first
+create or replace trigger added after insert on line for each row when (false) execute function see()
+insert into line values (4, 4), (5, 5)
+table seen

@@ -293,6 +293,8 @@ test('DDL writes its intents and asks each shard once, however many partitions t
     ],
     ['ALTER TABLE many ADD b int', [1, 0, 1, 1]],
     ['CREATE INDEX ON many (b)', [1, 0, 1, 1]],
+    ['INSERT INTO many SELECT generate_series(1, 100); SET kluster.small_table_rows = 0', [0, 0, 0, 0]],
+    ['BEGIN; TRUNCATE many; RESET kluster.small_table_rows; COMMIT', [3, 1, 0, 4]],
     ['DROP TABLE many', [1, 1, 0, 1]],
   ] as const) {
     const before = await counts();
@@ -325,4 +327,13 @@ test('DDL that fails for one partition is undone for all, and one that is in use
   await reader;
   expect(await columns()).toBe(6);
   expect(await openIntents(node)).toBe(0);
+});
+
+test('COPY FREEZE fills the transition table of a row trigger', async () => {
+  await one.query(`CREATE TABLE counted (n bigint);
+    CREATE FUNCTION count_fresh() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO counted SELECT count(*) FROM fresh; RETURN NULL; END';
+    CREATE TABLE copied (id int) WITH (distribute_by = id);
+    CREATE TRIGGER added AFTER INSERT ON copied REFERENCING NEW TABLE AS fresh FOR EACH ROW EXECUTE FUNCTION count_fresh();
+    COPY copied FROM PROGRAM 'seq 3' (FREEZE)`);
+  expect(await outcome(one, 'TABLE counted')).toEqual([['3'], ['3'], ['3']]);
 });

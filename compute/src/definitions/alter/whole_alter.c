@@ -9,6 +9,7 @@
 #include "catalog/indexing.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_index.h"
+#include "tcop/tcopprot.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -29,11 +30,23 @@ kluster_let_parts_inherit(Oid relid, Constraint *constraint)
 	kluster_report_inherited_constraint(get_rel_name(relid));
 }
 
+/* From the parser, because it has other members in some versions of PostgreSQL. */
+static Constraint *
+not_null(void)
+{
+	RawStmt *example = linitial_node(RawStmt, pg_parse_query("CREATE TABLE t (c int NOT NULL)"));
+	Constraint *constraint =
+		linitial(linitial_node(ColumnDef, castNode(CreateStmt, example->stmt)->tableElts)->constraints);
+
+	constraint->location = -1;
+	return constraint;
+}
+
 AlterTableCmd *
 kluster_take_identity(Oid relid, ColumnDef *column)
 {
 	Constraint *identity = NULL;
-	Constraint *not_null = makeNode(Constraint);
+
 	AlterTableCmd *command = makeNode(AlterTableCmd);
 	int values = 0;
 	ListCell *cell;
@@ -48,10 +61,7 @@ kluster_take_identity(Oid relid, ColumnDef *column)
 	/* PostgreSQL has the error for a column with two sources of values. */
 	if (identity == NULL || values > 1 || !kluster_acts_as_ordinary(relid))
 		return NULL;
-	not_null->contype = CONSTR_NOTNULL;
-	not_null->initially_valid = true;
-	not_null->location = -1;
-	column->constraints = lappend(list_delete_ptr(column->constraints, identity), not_null);
+	column->constraints = lappend(list_delete_ptr(column->constraints, identity), not_null());
 	command->subtype = AT_AddIdentity;
 	command->name = column->colname;
 	command->def = (Node *) identity;

@@ -234,8 +234,8 @@ drop_own_keys(const KlusterTableShape *place, uint32 shard, const KlusterMarked 
 	change_keys(place, shard, aside, sql.data, undo.data);
 }
 
-void
-kluster_put_aside(const KlusterTableShape *place, uint32 shard, const KlusterMarked *aside, bool is_linked)
+static KlusterWork
+work_to_put_aside(const KlusterTableShape *place, uint32 shard, const KlusterMarked *aside)
 {
 	char *from = kluster_table_text(place->database, place->table);
 	char *to = kluster_table_text(place->database, aside->table);
@@ -252,6 +252,14 @@ kluster_put_aside(const KlusterTableShape *place, uint32 shard, const KlusterMar
 						  .former_table = place->table,
 						  .mark = aside->mark,
 						  .put_off = KLUSTER_DROP_TABLE};
+
+	return rename;
+}
+
+void
+kluster_put_aside(const KlusterTableShape *place, uint32 shard, const KlusterMarked *aside, bool is_linked)
+{
+	KlusterWork rename = work_to_put_aside(place, shard, aside);
 
 	kluster_work_do(&rename);
 	if (is_linked)
@@ -291,9 +299,8 @@ give_keys(const KlusterTableShape *shape, uint32 shard, const KlusterMarked *asi
 	change_keys(shape, shard, aside, sql.data, "");
 }
 
-void
-kluster_put_in_place(const KlusterTableShape *shape, uint32 shard, const KlusterMarked *fresh,
-					 const KlusterMarked *aside, bool is_linked)
+static KlusterWork
+work_to_put_in_place(const KlusterTableShape *shape, uint32 shard, const KlusterMarked *fresh)
 {
 	char *from = kluster_table_text(shape->database, fresh->table);
 	char *to = kluster_table_text(shape->database, shape->table);
@@ -311,7 +318,51 @@ kluster_put_in_place(const KlusterTableShape *shape, uint32 shard, const Kluster
 						  .former_table = fresh->table,
 						  .mark = fresh->mark};
 
+	return rename;
+}
+
+void
+kluster_put_in_place(const KlusterTableShape *shape, uint32 shard, const KlusterMarked *fresh,
+					 const KlusterMarked *aside, bool is_linked)
+{
+	KlusterWork rename = work_to_put_in_place(shape, shard, fresh);
+
 	kluster_work_do(&rename);
 	if (is_linked)
 		give_keys(shape, shard, aside);
+}
+
+void
+kluster_replace_together(const List *replacements)
+{
+	KlusterWork *renames = palloc(sizeof(KlusterWork) * list_length(replacements));
+	List *works = NIL;
+	List *creations = NIL;
+	const ListCell *cell;
+
+	foreach(cell, replacements)
+	{
+		KlusterReplacement *own = lfirst(cell);
+
+		renames[foreach_current_index(cell)] = work_to_put_aside(own->shape, own->create.shard, &own->aside);
+		works = lappend(works, &renames[foreach_current_index(cell)]);
+		creations = lappend(creations, &own->create);
+	}
+	kluster_work_do_all(works, NULL);
+	foreach(cell, replacements)
+	{
+		const KlusterReplacement *own = lfirst(cell);
+
+		drop_own_keys(own->shape, own->create.shard, &own->aside);
+		renames[foreach_current_index(cell)] =
+			work_to_put_in_place(own->shape, own->create.shard, &own->fresh);
+	}
+	kluster_work_do_all(creations, NULL);
+	kluster_work_do_all(works, NULL);
+	foreach(cell, replacements)
+	{
+		const KlusterReplacement *own = lfirst(cell);
+
+		give_keys(own->shape, own->create.shard, &own->aside);
+	}
 }

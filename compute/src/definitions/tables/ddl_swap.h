@@ -9,6 +9,7 @@
 
 #include "postgres.h"
 
+#include "definitions/log/ddl_work.h"
 #include "table/table_shape.h"
 
 /* A MySQL table in the database of a sharded table, with the mark in its comment (ddl_work.h). */
@@ -47,5 +48,17 @@ extern void kluster_put_in_place(const KlusterTableShape *shape, uint32 shard, c
 /* Has the table triggers in MySQL? A table that takes its place would not have them. */
 extern bool kluster_has_shard_triggers(const KlusterTableShape *place);
 extern void kluster_refuse_shard_triggers(const KlusterTableShape *place);
+
+/* A table on a shard, and the work that creates its successor while it is aside. */
+typedef struct KlusterReplacement
+{
+	const KlusterTableShape *shape;
+	KlusterMarked aside;
+	KlusterMarked fresh;
+	KlusterWork create;
+} KlusterReplacement;
+
+/* All these steps for KlusterReplacements, on all shards at once. No shard may have a foreign key between two of the tables. */
+extern void kluster_replace_together(const List *replacements);
 
 #endif

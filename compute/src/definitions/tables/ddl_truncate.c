@@ -114,8 +114,8 @@ free_for_replacement(const KlusterTableShape *shape, uint32 shard)
 }
 
 /* LIKE copies everything but the foreign keys, also the comment with the mark. */
-static void
-replace_at_shard(const KlusterTableShape *shape, uint32 shard)
+static KlusterReplacement *
+plan_replacement(const KlusterTableShape *shape, uint32 shard)
 {
 	KlusterMarked aside = kluster_passing_table("kluster_dropped");
 	KlusterMarked fresh = {.table = kluster_passing_table("kluster_empty").table, .mark = aside.mark};
@@ -131,6 +131,7 @@ replace_at_shard(const KlusterTableShape *shape, uint32 shard)
 						  .table = fresh.table,
 						  .mark = fresh.mark,
 						  .creation = KLUSTER_CREATES_TABLE};
+	KlusterReplacement *replacement = palloc(sizeof(KlusterReplacement));
 
 	free_for_replacement(shape, shard);
 	/* The keys keep their names, which are also those of their indexes. */
@@ -138,27 +139,37 @@ replace_at_shard(const KlusterTableShape *shape, uint32 shard)
 	for (int i = 0; i < shape->foreign_key_count; i++)
 		if (shape->foreign_keys[i].name == NULL)
 			shape->foreign_keys[i].name = kluster_passing_table("kluster_key").table;
-	kluster_put_aside(shape, shard, &aside, true);
-	kluster_work_do(&create);
-	kluster_put_in_place(shape, shard, &fresh, &aside, true);
+	*replacement = (KlusterReplacement){shape, aside, fresh, create};
+	return replacement;
 }
 
-static void
-replace(Oid relid)
+/* Replaces a table with foreign keys on its shard at once. Adds the others to `later`, which are replaced together. */
+static List *
+replace(Oid relid, List *later)
 {
 	const KlusterTableShape *shape = kluster_read_shape(relid);
+	List *linked = kluster_linked_tables(relid);
 	ListCell *cell;
 
-	foreach(cell, kluster_linked_tables(relid))
+	foreach(cell, linked)
 		LockRelationOid(lfirst_oid(cell), ShareRowExclusiveLock);
 	foreach(cell, kluster_shards_of(shape))
-		replace_at_shard(shape, (uint32) lfirst_int(cell));
+	{
+		KlusterReplacement *replacement = plan_replacement(shape, (uint32) lfirst_int(cell));
+
+		if (linked == NIL && shape->foreign_key_count == 0 && list_length(later) < TABLES_AT_ONCE)
+			later = lappend(later, replacement);
+		else
+			kluster_replace_together(list_make1(replacement));
+	}
+	return later;
 }
 
 void
 kluster_truncate(List *relations, DropBehavior behavior, bool restart_sequences)
 {
 	List *relids = NIL;
+	List *later = NIL;
 	ListCell *cell;
 
 	foreach(cell, relations)
@@ -173,9 +184,10 @@ kluster_truncate(List *relations, DropBehavior behavior, bool restart_sequences)
 		kluster_switch_to_locks();
 		if (!can_replace(place))
 			continue;
-		replace(place->relid);
+		later = replace(place->relid, later);
 		relids = list_delete_oid(relids, place->relid);
 	}
+	kluster_replace_together(later);
 	kluster_delete_all_rows(relids);
 	foreach(cell, relations)
 		kluster_count_truncation(RelationGetRelid((Relation) lfirst(cell)));
