@@ -25,7 +25,6 @@
 #include "definitions/keys/ddl_unique.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
-#include "definitions/rewrite/rewrite_online.h"
 #include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_rows.h"
@@ -269,25 +268,18 @@ set_validity(Oid index, IndexStateFlagsAction action)
 /* Of the last CREATE INDEX CONCURRENTLY. */
 static Oid put_off_key = InvalidOid;
 
-/* Those who write after the commit know the key. */
-static void
-await_writers(Oid index)
-{
-	kluster_lock_without_queue(IndexGetRelation(index, false), ShareLock);
-	put_off_key = index;
-}
-
-void
+bool
 kluster_put_off_global_key(Oid index)
 {
 	if (!kluster_follows_new_rule("key is checked later", kluster_global_index(index) == index))
 	{
 		kluster_note_global_key(index);
-		return;
+		return false;
 	}
 	set_validity(index, INDEX_DROP_CLEAR_VALID);
 	if (!kluster_replaying())
-		kluster_check_when_settled(await_writers, index);
+		put_off_key = index;
+	return true;
 }
 
 Oid

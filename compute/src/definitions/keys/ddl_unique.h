@@ -26,9 +26,10 @@ extern bool kluster_find_in_partitions(Oid relid, const char *sql, LOCKMODE mode
 
 /*
  * For CONCURRENTLY, in place of kluster_note_global_key(). As in PostgreSQL, a global key is first committed as an invalid index, which
- * all writers check. REINDEX then compares the earlier rows while they go on, and makes it valid.
+ * all writers check. REINDEX then compares the earlier rows while they go on, and makes it valid. If this returns true, the caller
+ * must wait for the present writers before the commit.
  */
-extern void kluster_put_off_global_key(Oid index);
+extern bool kluster_put_off_global_key(Oid index);
 
 /* The key that the statement has left invalid in this way; InvalidOid if there is none. */
 extern Oid kluster_take_put_off_key(void);

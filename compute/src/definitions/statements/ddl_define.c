@@ -161,6 +161,13 @@ require_unused(Oid relid, const char *statement)
 	relation_close(relation, AccessShareLock);
 }
 
+/* Those who write after the commit know the new key. */
+static void
+await_writers(Oid relid)
+{
+	kluster_lock_without_queue(relid, ShareLock);
+}
+
 static void
 define_sharded_index(Oid relid, Node *statement)
 {
@@ -174,8 +181,9 @@ define_sharded_index(Oid relid, Node *statement)
 	if (castNode(IndexStmt, statement)->concurrent && kluster_is_distributed(relid))
 	{
 		kluster_defining.defined = kluster_define_unchecked_index(relid, castNode(IndexStmt, statement));
-		if (OidIsValid(kluster_defining.defined))
-			kluster_put_off_global_key(kluster_defining.defined);
+		if (OidIsValid(kluster_defining.defined) && kluster_put_off_global_key(kluster_defining.defined) &&
+			!kluster_replaying())
+			kluster_check_when_settled(await_writers, relid);
 	}
 	else
 		kluster_defining.defined = kluster_define_index(relid, castNode(IndexStmt, statement));
