@@ -364,7 +364,7 @@ describe('later jobs', () => {
       table_list: ['postgres.public.past_p0'],
     });
     await online(byN('past'), async () => moments.push([await timeAfterCommits(), 2]));
-    await online(`ALTER TABLE past SET (shard = ${String(second)})`, touch('past'));
+    await online('ALTER TABLE past RESET (distribute_by)', touch('past'));
     moments.push([await timeAfterCommits(), 0]);
     for (const [time, shards] of moments) {
       const target = await createCluster({ comps: '1' });

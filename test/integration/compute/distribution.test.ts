@@ -129,7 +129,7 @@ test('its partitions are replaced and taken back on each compute node, and a rol
   await besideEarlierNode(node, async () =>
     expect(await outcome(one, 'ALTER TABLE again SET (partitions = 2)')).toBe('55000'),
   );
-  await one.query('ALTER TABLE again SET (shard = 2)');
+  await one.query('SET LOCAL kluster.default_shard = 2; ALTER TABLE again RESET (distribute_by)');
   expect(await outcome(two, 'SELECT sum(a)::int, min(tableoid::regclass::text) FROM again')).toEqual([
     [820, 'again'],
   ]);

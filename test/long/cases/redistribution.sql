@@ -10,7 +10,7 @@ delete from t where id > 30; select count(*) from t
 rollback
 B: select count(*), min(v) from t where id in (1, 2, 3, 35)
 begin; update t set v = 'changed' where id < 5
-K: alter table t set (shard = 2); alter table t set (distribute_by = k, partitions = 2)
+K: alter table t reset (distribute_by); alter table t set (distribute_by = k, partitions = 2)
 insert into t values (41, 1, 'x'); commit
 B: select id, v from t where k in (1, 993, 986, 720)
 
@@ -35,7 +35,7 @@ K: alter table t set (distribute_by = k, partitions = 3)
 B: set role clerk; select k, twice from t
 B: reset role; update t set k = 19 where id = 1; delete from t where id = 2; table log
 insert into t (k) values (25)
-K: alter table t set (shard = 2)
+K: alter table t reset (distribute_by)
 B: set role clerk; select k, twice from t
 B: reset role; update t set k = 18 where id = 1; delete from t where id = 3; table log
 insert into t (k) values (5) returning *

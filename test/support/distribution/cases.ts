@@ -84,7 +84,6 @@ export const refusedDistributions: readonly (readonly [string, string])[] = [
   ['CREATE TABLE t (a int); ALTER TABLE t RESET (distribute_by)', 'cannot reset'],
   [`${distributed}; ALTER TABLE t RESET (partitions)`, 'cannot reset the number'],
   [`${distributed}; ${by('c')}`, 'has no column "c"'],
-  [`${distributed}; ALTER TABLE t SET (shard = 77)`, 'no shard "77"'],
   [`${distributed}; ALTER TABLE t SET (shard = all)`, 'needs a primary key'],
   [`${distributed}; CREATE INDEX own ON t_p1 (b); ${by('b')}`, 'index own belongs to its partition "t_p1"'],
   [`${distributed}; CREATE VIEW v AS TABLE t_p0; ALTER TABLE t RESET (distribute_by)`, 'view v belongs to'],

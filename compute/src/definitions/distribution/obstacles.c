@@ -282,9 +282,7 @@ check_distributed(Relation table, const KlusterDistribution *distribution)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("cannot reset the distribution of table \"%s\": it is a partition", name),
 						errhint("Detach it, reset its distribution, and attach it again.")));
-	if (distribution->shard != NULL)
-		kluster_check_shard(distribution->shard);
-	if (distribution->shard != NULL && strcmp(distribution->shard, "all") == 0)
+	if (distribution->mirrors)
 		check_mirroring(name, linitial_oid(partitions));
 }
 

@@ -271,34 +271,29 @@ names_own_parameter(const AlterTableStmt *statement)
 	return false;
 }
 
-/*
- * The value of `shard` if it mirrors the table, or takes its distribution back; otherwise NULL. For other partitioned tables it
- * moves the partitions, or concerns new ones (ddl_move.h).
- */
-static char *
-new_place(const AlterTableStmt *statement)
+/* For a table that the user has partitioned, `shard = all` only concerns new partitions (ddl_move.h). */
+static bool
+mirrors_table(const AlterTableStmt *statement)
 {
 	const AlterTableCmd *command = list_length(statement->cmds) == 1 ? linitial(statement->cmds) : NULL;
 	DefElem *parameter;
 	Oid relid;
 
 	if (command == NULL || command->subtype != AT_SetRelOptions || list_length(parameters_of(command)) != 1)
-		return NULL;
+		return false;
 	parameter = linitial(parameters_of(command));
-	if (!is_named(parameter, "shard") || parameter->arg == NULL)
-		return NULL;
+	if (!is_named(parameter, "shard") || parameter->arg == NULL ||
+		strcmp(defGetString(parameter), "all") != 0)
+		return false;
 	relid = RangeVarGetRelid(statement->relation, NoLock, true);
-	if (kluster_is_sharded(relid) ? strcmp(defGetString(parameter), "all") == 0
-								  : kluster_is_distributed(relid) && !get_rel_relispartition(relid))
-		return defGetString(parameter);
-	return NULL;
+	return kluster_is_sharded(relid) || (kluster_is_distributed(relid) && !get_rel_relispartition(relid));
 }
 
 bool
 kluster_asks_for_distribution(const AlterTableStmt *statement)
 {
 	return (!kluster_replaying() || kluster_is_decided(DECISION)) &&
-		   (names_own_parameter(statement) || new_place(statement) != NULL);
+		   (names_own_parameter(statement) || mirrors_table(statement));
 }
 
 static KlusterDistribution *
@@ -344,8 +339,8 @@ kluster_read_distribution(Oid relid, const AlterTableStmt *statement)
 	KlusterDistribution *distribution = names_own_parameter(statement) ? read_alteration(relid, statement)
 																	   : palloc0(sizeof(KlusterDistribution));
 
-	distribution->shard = new_place(statement);
-	if (!names_own_parameter(statement) && distribution->shard == NULL)
+	distribution->mirrors = mirrors_table(statement);
+	if (!names_own_parameter(statement) && !distribution->mirrors)
 		kluster_fail_for_concurrent_ddl("Another transaction has changed the distribution of the table.");
 	require_current_nodes(statement->relation->relname);
 	if (!kluster_replaying())

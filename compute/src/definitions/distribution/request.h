@@ -14,7 +14,7 @@ typedef struct KlusterDistribution
 {
 	List *columns;	/* of String; NIL if the statement has PARTITION BY, or names no key */
 	int partitions; /* 0: the table is mirrored, or on one shard */
-	char *shard;	/* then its id, or "all"; NULL: any shard */
+	bool mirrors;
 } KlusterDistribution;
 
 /* Adds the parameters for which a dump has comments (table/shown/dumped_table.h). `source`: the text of the statement. */

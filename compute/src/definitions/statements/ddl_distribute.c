@@ -156,23 +156,20 @@ choose_shard(Oid relid)
 	return shard;
 }
 
-/* Makes a table whose parts are gone a sharded one. `named`: see KlusterDistribution. */
+/* Makes a table whose parts are gone a sharded one. */
 static List *
-gather_table(Oid relid, const char *named)
+gather_table(Oid relid, bool mirrors)
 {
-	bool mirrors = named != NULL && strcmp(named, "all") == 0;
 	Relation table;
 	List *indexes;
 	ListCell *cell;
 
 	if (!mirrors)
-		kluster_defining.created_at = kluster_replaying() ? kluster_replay_shard()
-									  : named != NULL	  ? (uint32) strtoul(named, NULL, 10)
-														  : choose_shard(relid);
+		kluster_defining.created_at = kluster_replaying() ? kluster_replay_shard() : choose_shard(relid);
 	kluster_set_partition_shard(relid, NULL);
 	CommandCounterIncrement();
-	kluster_make_sharded(relid, mirrors ? named : psprintf("%u", kluster_defining.created_at));
-	if (named == NULL)
+	kluster_make_sharded(relid, mirrors ? "all" : psprintf("%u", kluster_defining.created_at));
+	if (!mirrors)
 		kluster_mark_chosen_shard(relid);
 	kluster_track_creation(relid);
 	table = table_open(relid, NoLock);
@@ -301,7 +298,7 @@ kluster_distribute_table(Oid relid, const AlterTableStmt *statement)
 	if (parts != NIL)
 		drop_parts(parts);
 	tables = distribution->partitions > 0 ? partition_table(relid, distribution)
-			 : parts != NIL				  ? gather_table(relid, distribution->shard)
+			 : parts != NIL				  ? gather_table(relid, distribution->mirrors)
 										  : mirror_table(relid);
 	if (former == NIL)
 		return;

@@ -4,8 +4,6 @@
  * Only a manager can move a table: it copies the rows, and switches all compute nodes at one moment. So the statement
  * asks the manager for a move, and waits for its end. A move needs disk space on another shard, and other jobs of the
  * cluster wait for it. Therefore an administrator can forbid it to a role with kluster.allow_moves.
- *
- * For a distributed table the statement is a rewrite instead (distribution/request.h).
  */
 #ifndef KLUSTER_DDL_MOVE_H
 #define KLUSTER_DDL_MOVE_H
