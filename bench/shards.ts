@@ -45,7 +45,7 @@ interface Cluster {
 }
 
 async function prepare(installation: BenchInstallation, shards: number, quick: boolean): Promise<Cluster> {
-  const subject = await createCluster(installation, nameOf(shards), shards, cacheMegabytes);
+  const subject = await createCluster(installation, nameOf(shards), shards, { megabytes: cacheMegabytes });
   const { clusters } = await installation.client.status();
   const own = clusters.find((cluster) => cluster.shards.length === shards)?.shards ?? [];
   return {

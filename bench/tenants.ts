@@ -77,13 +77,10 @@ async function globalKeyPart(servers: Servers, shards: number, rounds: number, s
   const cluster =
     shards === shardCount
       ? servers.kluster
-      : await createCluster(
-          servers.installation,
-          `${String(shards)} shards`,
-          shards,
-          cacheMegabytes,
+      : await createCluster(servers.installation, `${String(shards)} shards`, shards, {
+          megabytes: cacheMegabytes,
           computeNodes,
-        );
+        });
   const cost = await measureGlobalKey(cluster, rounds, size);
   const work = `insert with a global key ÷ without, ${String(shards)} shards`;
   return {

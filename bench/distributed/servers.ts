@@ -32,8 +32,7 @@ export async function createCluster(
   installation: BenchInstallation,
   name: string,
   shards: number,
-  megabytes: number,
-  computeNodes = 1,
+  { megabytes, computeNodes = 1 }: { readonly megabytes: number; readonly computeNodes?: number },
 ): Promise<Subject> {
   const { job } = await installation.run('create_cluster', {
     ha_mode: 'no_rep',
@@ -56,13 +55,10 @@ export async function withServers<T>(
   const peer = peerLogin && (await Subject.at(names.peer, peerLogin));
   const measure = async (directory: string): Promise<T> => {
     const installation = await BenchInstallation.start(directory, addresses);
-    const kluster = await createCluster(
-      installation,
-      names.kluster,
-      shardCount,
-      cacheMegabytes,
+    const kluster = await createCluster(installation, names.kluster, shardCount, {
+      megabytes: cacheMegabytes,
       computeNodes,
-    );
+    });
     const [home, { uid, gid }] = [join(directory, 'plain'), await engineUser()];
     await mkdir(home);
     await chown(home, uid, gid);

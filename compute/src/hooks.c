@@ -87,7 +87,7 @@
 #include "read/locking/row_mark.h"
 #include "read/own_changes.h"
 #include "read/partitions/combine.h"
-#include "read/partitions/siblings.h"
+#include "read/siblings/siblings.h"
 #include "read/routing/placeholder.h"
 #include "read/row_security.h"
 #include "read/scan.h"

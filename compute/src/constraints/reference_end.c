@@ -338,8 +338,8 @@ kluster_likely_table(const KlusterReference *reference)
 	referenced = table_open(reference->key->referenced, RowShareLock);
 	for (int i = is_divided_alike(own, referenced) ? RelationGetPartitionDesc(own, true)->nparts : 0;
 		 --i >= 0;)
-		if (RelationGetPartitionDesc(own, true)->oids[i] == reference->changed &&
-			i < RelationGetPartitionDesc(referenced, true)->nparts)
+		if (i < RelationGetPartitionDesc(referenced, true)->nparts &&
+			RelationGetPartitionDesc(own, true)->oids[i] == reference->changed)
 			likely = RelationGetPartitionDesc(referenced, true)->oids[i];
 	table_close(referenced, NoLock);
 	table_close(own, AccessShareLock);

@@ -32,7 +32,7 @@
 #include "read/joins/explain_work.h"
 #include "read/joins/key_filter.h"
 #include "read/joins/lookups.h"
-#include "read/partitions/siblings.h"
+#include "read/siblings/siblings.h"
 #include "read/partitions/together.h"
 #include "read/relation.h"
 #include "read/row_identity.h"

@@ -55,9 +55,9 @@ typedef struct KlusterScan
 	bool is_async;					  /* does not wait for rows ... */
 	bool later;						  /* ... but says that they come later */
 	struct KlusterTurn *turn;		  /* on its connection, among the scans of an Append (async.c) */
-	MergeAppendState *merge; /* with whose other scans it starts (partitions/siblings.h); NULL: none */
-	bool is_ahead;			 /* it is being started without waiting for the shard */
-	const List *siblings;	 /* with itself: the scans with which it can share a request; NIL: none */
+	MergeAppendState *merge;		  /* with whose other scans it starts (siblings/siblings.h); NULL: none */
+	bool is_ahead;					  /* it is being started without waiting for the shard */
+	const List *siblings; /* with itself: the scans with which it can share a request; NIL: none */
 	struct KlusterPartQuery
 		*collected; /* takes its next statement, which is then not sent; NULL: none does */
 

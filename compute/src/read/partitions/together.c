@@ -8,7 +8,6 @@
 #include "utils/memutils.h"
 
 #include "base/quote.h"
-#include "read/indexes/ranges.h"
 #include "read/partitions/together.h"
 #include "remote/statements/meter.h"
 #include "remote/statements/result.h"
@@ -18,6 +17,8 @@
 
 /* In bytes. A longer query is worth a request, and its lists need the memory that the shard allows one statement for its ranges. */
 #define LONG_QUERY 16384
+
+#define UNION_ALL " UNION ALL "
 
 uint64
 kluster_with_field_type(uint64 types, Oid type, int32 typmod)
@@ -67,7 +68,7 @@ append_part(StringInfo sql, const char *part, int position)
 {
 	const char *from = kluster_find_outside(part, " FROM ");
 
-	appendStringInfoString(sql, sql->len == 0 ? "(" : " UNION ALL (");
+	appendStringInfoString(sql, sql->len == 0 ? "(" : UNION_ALL "(");
 	appendBinaryStringInfo(sql, part, (int) (from - part));
 	appendStringInfo(sql, ", %d%s", position, from);
 	if (has_clause(from, " ORDER BY ") && !has_clause(from, " LIMIT "))
@@ -75,13 +76,26 @@ append_part(StringInfo sql, const char *part, int position)
 	appendStringInfoChar(sql, ')');
 }
 
-/* The limit behind ranges only saves rows, because each has its own. */
+/* They have the form of a union already. The limit behind them only saves rows, because each has its own. */
+static void
+append_ranges(StringInfo sql, const char *text, int position)
+{
+	const char *ranges = pnstrdup(text, kluster_find_outside(text, " LIMIT ") - text);
+
+	while (*ranges != '\0')
+	{
+		const char *end = kluster_find_outside(ranges, UNION_ALL);
+
+		append_part(sql, pnstrdup(ranges + 1, end - ranges - 2), position);
+		ranges = *end == '\0' ? end : end + strlen(UNION_ALL);
+	}
+}
+
 static char *
 union_of(const List *queries)
 {
 	StringInfoData sql;
 	const ListCell *cell;
-	const ListCell *range;
 
 	initStringInfo(&sql);
 	foreach(cell, queries)
@@ -91,8 +105,7 @@ union_of(const List *queries)
 		if (*text != '(')
 			append_part(&sql, text, foreach_current_index(cell));
 		else
-			foreach(range, kluster_split_ranges(pnstrdup(text, kluster_find_outside(text, " LIMIT ") - text)))
-				append_part(&sql, lfirst(range), foreach_current_index(cell));
+			append_ranges(&sql, text, foreach_current_index(cell));
 	}
 	return sql.data;
 }

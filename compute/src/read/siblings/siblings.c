@@ -10,7 +10,7 @@
 #include "read/joins/effects.h"
 #include "read/joins/key_filter.h"
 #include "read/joins/lookups.h"
-#include "read/partitions/siblings.h"
+#include "read/siblings/siblings.h"
 #include "read/relation.h"
 #include "read/scan.h"
 
