@@ -104,14 +104,18 @@ name_transition_tables(Oid copy, HeapTuple original)
 	store(TriggerRelationId, row, ((Form_pg_trigger) GETSTRUCT(row))->tgrelid);
 }
 
-/* Lists and dumps then leave it out, like the other constraints that a part has from its table. */
+/*
+ * Lists and dumps then leave it out, like the other constraints that a part has from its table. SET CONSTRAINTS finds it through its
+ * parent, which can have another name.
+ */
 static void
-mark_as_inherited(Oid constraint)
+mark_as_inherited(Oid constraint, Oid parent)
 {
 	HeapTuple row = SearchSysCacheCopy1(CONSTROID, ObjectIdGetDatum(constraint));
 	Form_pg_constraint form = (Form_pg_constraint) GETSTRUCT(row);
 
 	form->conislocal = false;
+	form->conparentid = parent;
 	store(ConstraintRelationId, row, form->conrelid);
 }
 
@@ -143,7 +147,7 @@ copy_to(Oid partition, Oid trigger)
 	CommandCounterIncrement();
 	copy = get_trigger_oid(partition, statement->trigname, false);
 	if (statement->isconstraint)
-		mark_as_inherited(((Form_pg_trigger) GETSTRUCT(row_of(copy)))->tgconstraint);
+		mark_as_inherited(((Form_pg_trigger) GETSTRUCT(row_of(copy)))->tgconstraint, form->tgconstraint);
 	else
 		name_transition_tables(copy, original);
 	kluster_copy_trigger(partition, copy);

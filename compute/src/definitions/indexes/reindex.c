@@ -39,9 +39,11 @@
 #include "definitions/keys/ddl_exclusion.h"
 #include "definitions/keys/index_choice.h"
 #include "definitions/indexes/reindex.h"
+#include "definitions/indexes/stamp_upgrade.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/keys/ddl_index.h"
 #include "definitions/keys/ddl_overflow.h"
+#include "definitions/keys/ddl_unique.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/rewrite/rewrite.h"
@@ -339,6 +341,30 @@ kluster_repair_indexes(Oid relid)
 								errdetail("A program has stored duplicates directly on the shard."),
 								errhint("Delete or change them, and repeat the statement.")));
 		}
+}
+
+/* Each by a statement of its own, which goes into the log. As in PostgreSQL, CONCURRENTLY skips invalid indexes. */
+void
+kluster_complete_global_keys(Oid relid, const ReindexStmt *statement)
+{
+	Relation table;
+	List *indexes;
+	ListCell *cell;
+
+	if (statement->kind != REINDEX_OBJECT_TABLE || get_rel_relkind(relid) != RELKIND_PARTITIONED_TABLE ||
+		kluster_reindexes_concurrently((const Node *) statement) || kluster_asks_for_stamps(statement))
+		return;
+	table = table_open(relid, AccessShareLock);
+	indexes = RelationGetIndexList(table);
+	table_close(table, NoLock);
+	foreach(cell, indexes)
+	{
+		if (!kluster_awaits_check(lfirst_oid(cell)))
+			continue;
+		SPI_connect();
+		(void) SPI_execute(psprintf("REINDEX INDEX %s", kluster_quoted_name(lfirst_oid(cell))), false, 0);
+		SPI_finish();
+	}
 }
 
 /* By a statement of its own, which goes into the log. Returns false if the table needs none. */

@@ -29,6 +29,9 @@ extern void kluster_renew_indexes(Oid relid, Node *statement);
 /* Executes any other one. */
 extern void kluster_repair_indexes(Oid relid);
 
+/* For REINDEX TABLE: checks the global keys that CREATE UNIQUE INDEX CONCURRENTLY has left invalid, and makes them valid. */
+extern void kluster_complete_global_keys(Oid relid, const ReindexStmt *statement);
+
 /* For REINDEX SCHEMA and DATABASE, and CONCURRENTLY of a view. Does nothing for other statements. */
 extern void kluster_repair_many_indexes(const ReindexStmt *statement, bool outermost);
 

@@ -265,6 +265,8 @@ reindex(const KlusterCall *call, Oid relid)
 		define_and_log(call);
 	else
 		kluster_repair_indexes(relid);
+	if (!kluster_replaying())
+		kluster_complete_global_keys(relid, statement);
 	kluster_complete_call(call, CMDTAG_REINDEX, 0);
 }
 

@@ -83,6 +83,13 @@ export const markQueries: readonly string[] = [
                    UPDATE pg_constraint SET conname = %L::jsonb ->> replace(place, '"', '') FROM (%s) AS made WHERE made.oid = pg_constraint.oid$$,
                  jsonb_object_agg(replace(place, '"', ''), conname), $keys$${inheritedKeys}$keys$) AS source
      FROM (${inheritedKeys}) AS keys HAVING count(*) > 0`,
+  // A dump names the constraint of a trigger like the trigger, but each can be renamed alone.
+  `SELECT format($$UPDATE pg_constraint SET conname = 'kluster$' || oid WHERE contype = 't' AND conrelid = %1$L::regclass;
+                   UPDATE pg_constraint SET conname = %2$L::jsonb ->> tgname FROM pg_trigger
+                    WHERE tgconstraint = pg_constraint.oid AND contype = 't' AND conrelid = %1$L::regclass$$,
+                 conrelid::regclass, jsonb_object_agg(tgname, conname)) AS source
+     FROM pg_constraint JOIN pg_trigger ON tgconstraint = pg_constraint.oid
+    WHERE contype = 't' AND NOT pg_is_other_temp_schema(connamespace) GROUP BY conrelid HAVING bool_or(tgname <> conname)`,
   `SELECT format('UPDATE pg_proc SET provolatile = %L WHERE oid = %L::regprocedure', provolatile, oid::regprocedure) AS source FROM ${formerlyImmutable}`,
   `SELECT format('UPDATE pg_attribute SET attnotnull = true WHERE attrelid = %L::regclass AND attnum = %s', attrelid::regclass, attnum) AS source
      FROM ${stricterThanChild}`,
