@@ -50,7 +50,7 @@ async function checksums(): Promise<ReadonlyMap<string, unknown>> {
   return onMetadata(installation, async (session) => {
     const tables = await session.query(
       `SELECT TABLE_NAME AS name FROM information_schema.TABLES
-       WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME NOT IN ('kluster_events', 'kluster_all_ddl_progress', 'kluster_all_members', 'kluster_all_leases') ORDER BY TABLE_NAME`,
+       WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME NOT IN ('kluster_events', 'kluster_all_ddl_progress', 'kluster_all_members', 'kluster_all_leases', 'kluster_compute_variables') ORDER BY TABLE_NAME`,
     );
     const names = tables.map(({ name }) => `\`${String(name)}\``).join(', ');
     const rows = await session.query(`CHECKSUM TABLE ${names}`);

@@ -55,7 +55,7 @@ test('a row is returned when its function has read the answer of another partiti
     CREATE TABLE part3 PARTITION OF parts FOR VALUES IN (3) WITH (shard = 2);
     CREATE TABLE other (id int) WITH (shard = 2);
     INSERT INTO parts VALUES (1), (2), (3);
-    CREATE FUNCTION reads_first_shard(id int) RETURNS boolean LANGUAGE plpgsql AS $body$
+    CREATE FUNCTION reads_first_shard(id int) RETURNS boolean STABLE LANGUAGE plpgsql AS $body$
       BEGIN
         IF id = 3 THEN PERFORM * FROM part1; END IF;
         RETURN true;

@@ -58,13 +58,14 @@ export const machineStages: readonly Stage[] = [
 
       // Both primaries on one machine, so that one must move.
       const [first, second] = [await tour.shard(0), await tour.shard(1)];
-      await tour.change('manual_switch', {
-        shard_id: second.id,
-        master_hostaddr: colonAddress(second.primary),
-        assign_hostaddr: colonAddress(
-          one(second.nodes.find((node) => node.hostaddr === first.primary.hostaddr)),
-        ),
-      });
+      if (first.primary.hostaddr !== second.primary.hostaddr)
+        await tour.change('manual_switch', {
+          shard_id: second.id,
+          master_hostaddr: colonAddress(second.primary),
+          assign_hostaddr: colonAddress(
+            one(second.nodes.find((node) => node.hostaddr === first.primary.hostaddr)),
+          ),
+        });
       await tour.done('return_machine', { hostaddr });
       expect(new Set(primariesOf(await tour.cluster())).size).toBe(2);
       expect(await askDoctor(tour.client)).toMatchObject({ clean: true, notices: [] });
