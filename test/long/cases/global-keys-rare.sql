@@ -93,3 +93,27 @@ update t set u = u + 1
 update t set u = u - 1
 update t set u = u + 3, k = k + 1000
 select * from t order by k
+
+-- case: role-that-owns-nothing
+create role nobody56; grant nobody56 to current_user; create table a (id int primary key, k int, u text unique); create table b (a int references a); insert into a values (1, 1, 'secret'); insert into b values (1)
+K: alter table a set (distribute_by = k, partitions = 3)
+grant truncate, insert on a to nobody56
+set role nobody56
+truncate a
+truncate a, b
+insert into a values (2, 2, 'secret')
+insert into a values (2, 2, 'x'), (1, 3, 'y')
+insert into a values (2, 2, 'secret') on conflict do nothing
+insert into a values (3, 2, 'z')
+reset role
+B: select (select count(*) from a), (select count(*) from b)
+
+-- case: lookup-beside-duplicates
+create table t (k int primary key, u int, d int unique deferrable initially deferred); insert into t values (1, 7, 1), (2, 7, 2), (3, 7, 3)
+K: alter table t set (distribute_by = k, partitions = 3)
+create unique index concurrently bad on t (u)
+B: select k from t where u = 7 order by k
+update t set d = d + 10 where u = 7
+begin; update t set d = 5
+select k from t where d = 5 order by k
+rollback
