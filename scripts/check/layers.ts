@@ -96,6 +96,11 @@ const houses: readonly House[] = [
           files: ['hooks.c'],
           advice: 'add a step to hooks.c',
         },
+        {
+          pattern: /\bCacheRegisterRelcacheCallback\(\w/,
+          files: ['base/catalog_cache.c'],
+          advice: 'use base/catalog_cache.h',
+        },
       ],
     },
     // Headers count, too.

@@ -8,12 +8,9 @@
 #include "access/xact.h"
 #include "catalog/index.h"
 #include "storage/lmgr.h"
-#include "utils/hsearch.h"
-#include "utils/inval.h"
-#include "utils/memutils.h"
-#include "utils/syscache.h"
 
 #include "base/assertion.h"
+#include "base/catalog_cache.h"
 #include "constraints/global_probe.h"
 #include "constraints/key_text.h"
 #include "remote/connections/footprint.h"
@@ -55,41 +52,7 @@ typedef struct Request
 } Request;
 
 /* To prepare the searches of all partitions takes longer than an insert. */
-static MemoryContext context = NULL;
-static HTAB *cache = NULL;
-static bool is_current = false;
-
-static void
-invalidate_for_table(Datum argument, Oid relid)
-{
-	is_current = false;
-}
-
-static void
-invalidate_for_catalog(Datum argument, int catalog, uint32 hash)
-{
-	is_current = false;
-}
-
-static void
-begin_cache(void)
-{
-	static const int catalogs[] = {FOREIGNTABLEREL, NAMESPACEOID, ENUMOID, TYPEOID};
-	HASHCTL control = {.keysize = sizeof(Oid), .entrysize = sizeof(Entry)};
-
-	if (context == NULL)
-	{
-		context =
-			AllocSetContextCreate(CacheMemoryContext, "kluster partitions of keys", ALLOCSET_DEFAULT_SIZES);
-		CacheRegisterRelcacheCallback(invalidate_for_table, (Datum) 0);
-		for (size_t i = 0; i < lengthof(catalogs); i++)
-			CacheRegisterSyscacheCallback(catalogs[i], invalidate_for_catalog, (Datum) 0);
-	}
-	MemoryContextReset(context);
-	control.hcxt = context;
-	cache = hash_create("kluster partitions of keys", 16, &control, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
-	is_current = true;
-}
+static KlusterCatalogCache cache = {"partitions of keys", sizeof(Oid), sizeof(Entry)};
 
 static Leaf *
 read_leaf(Oid oid)
@@ -115,16 +78,14 @@ cached_leaves(Oid global)
 	List *leaves = NIL;
 	ListCell *cell;
 
-	if (!is_current)
-		begin_cache();
-	entry = hash_search(cache, &global, HASH_FIND, NULL);
+	entry = kluster_find_cached(&cache, &global);
 	if (entry != NULL)
 		return entry->leaves;
-	caller = MemoryContextSwitchTo(context);
+	caller = MemoryContextSwitchTo(cache.context);
 	foreach(cell, kluster_leaf_indexes(global))
 		leaves = lappend(leaves, read_leaf(lfirst_oid(cell)));
 	MemoryContextSwitchTo(caller);
-	((Entry *) hash_search(cache, &global, HASH_ENTER, NULL))->leaves = leaves;
+	((Entry *) kluster_add_cached(&cache, &global))->leaves = leaves;
 	return leaves;
 }
 

@@ -8,13 +8,13 @@
 #include "nodes/makefuncs.h"
 #include "partitioning/partdesc.h"
 #include "storage/lmgr.h"
-#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/partcache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "base/catalog_cache.h"
 #include "base/quote.h"
 #include "constraints/key_text.h"
 #include "constraints/reference_end.h"
@@ -43,40 +43,7 @@ typedef struct Entry
 	const KlusterKeyEnd *end;
 } Entry;
 
-static MemoryContext context = NULL;
-static HTAB *cache = NULL;
-static bool is_current = false;
-
-static void
-invalidate_for_table(Datum argument, Oid relid)
-{
-	is_current = false;
-}
-
-static void
-invalidate_for_catalog(Datum argument, int catalog, uint32 hash)
-{
-	is_current = false;
-}
-
-static void
-begin_cache(void)
-{
-	HASHCTL control = {.keysize = sizeof(Place), .entrysize = sizeof(Entry)};
-
-	if (context == NULL)
-	{
-		context = AllocSetContextCreate(CacheMemoryContext, "kluster ends of keys", ALLOCSET_DEFAULT_SIZES);
-		CacheRegisterRelcacheCallback(invalidate_for_table, (Datum) 0);
-		CacheRegisterSyscacheCallback(FOREIGNTABLEREL, invalidate_for_catalog, (Datum) 0);
-		CacheRegisterSyscacheCallback(NAMESPACEOID, invalidate_for_catalog, (Datum) 0);
-		CacheRegisterSyscacheCallback(ENUMOID, invalidate_for_catalog, (Datum) 0);
-	}
-	MemoryContextReset(context);
-	control.hcxt = context;
-	cache = hash_create("kluster ends of keys", 64, &control, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
-	is_current = true;
-}
+static KlusterCatalogCache cache = {"ends of keys", sizeof(Place), sizeof(Entry)};
 
 static Oid
 other_table(const KlusterReference *reference)
@@ -157,7 +124,7 @@ static KlusterCodec *
 codec_of(const KlusterReference *reference, int position, int longest)
 {
 	const Var *own = column_at(reference->key, reference->at_referenced, position);
-	MemoryContext caller = MemoryContextSwitchTo(context);
+	MemoryContext caller = MemoryContextSwitchTo(cache.context);
 	KlusterCodec *codec = kluster_codec(own->vartype, own->vartypmod);
 
 	MemoryContextSwitchTo(caller);
@@ -211,7 +178,7 @@ add_lock(KlusterKeyEnd *end, const KlusterForeignKeyEntry *key, Oid relid, const
 							end->columns[i]);
 		lock = psprintf("%s FOR SHARE SKIP LOCKED) IS NOT NULL", lock);
 	}
-	end->lock = MemoryContextStrdup(context, lock);
+	end->lock = MemoryContextStrdup(cache.context, lock);
 	return true;
 }
 
@@ -236,16 +203,17 @@ read_end(const KlusterReference *reference, Oid relid)
 		columns = bms_add_member(columns, column);
 		appendStringInfoString(&fields, i == 0 ? "" : ", ");
 		kluster_append_whole_column(&fields, relid, column, "s");
-		end.columns[i] = MemoryContextStrdup(context, kluster_identifier(kluster_column_name(relid, column)));
+		end.columns[i] =
+			MemoryContextStrdup(cache.context, kluster_identifier(kluster_column_name(relid, column)));
 		end.codecs[i] = codec_of(reference, i, kluster_longest_value(relid, column));
 		if (end.codecs[i] == NULL)
 			return NULL;
 	}
 	if (!reference->at_referenced && !add_lock(&end, key, relid, columns))
 		return NULL;
-	end.table = MemoryContextStrdup(context, end.table);
-	end.fields = MemoryContextStrdup(context, fields.data);
-	return memcpy(MemoryContextAlloc(context, sizeof(end)), &end, sizeof(end));
+	end.table = MemoryContextStrdup(cache.context, end.table);
+	end.fields = MemoryContextStrdup(cache.context, fields.data);
+	return memcpy(MemoryContextAlloc(cache.context, sizeof(end)), &end, sizeof(end));
 }
 
 const KlusterKeyEnd *
@@ -255,13 +223,11 @@ kluster_key_end(const KlusterReference *reference, Oid relid)
 	const KlusterKeyEnd *end;
 	const Entry *entry;
 
-	if (!is_current)
-		begin_cache();
-	entry = hash_search(cache, &place, HASH_FIND, NULL);
+	entry = kluster_find_cached(&cache, &place);
 	if (entry != NULL)
 		return entry->end;
 	end = read_end(reference, relid);
-	((Entry *) hash_search(cache, &place, HASH_ENTER, NULL))->end = end;
+	((Entry *) kluster_add_cached(&cache, &place))->end = end;
 	return end;
 }
 

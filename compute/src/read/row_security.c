@@ -22,6 +22,7 @@
 #include "utils/rls.h"
 #include "utils/syscache.h"
 
+#include "base/catalog_cache.h"
 #include "base/compat.h"
 #include "read/row_security.h"
 #include "table/dump.h"
@@ -207,5 +208,5 @@ kluster_check_row_security(const PlannedStmt *planned)
 void
 kluster_row_security_init(void)
 {
-	CacheRegisterRelcacheCallback(forget_secured, (Datum) 0);
+	kluster_watch_relations(forget_secured);
 }

@@ -10,12 +10,11 @@
 #include "catalog/partition.h"
 #include "catalog/pg_inherits.h"
 #include "nodes/parsenodes.h"
-#include "utils/hsearch.h"
-#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/partcache.h"
 #include "utils/rel.h"
 
+#include "base/catalog_cache.h"
 #include "table/global_key.h"
 
 typedef struct Entry
@@ -25,8 +24,7 @@ typedef struct Entry
 } Entry;
 
 /* Every change of a partition asks for each of its unique indexes. */
-static HTAB *cache = NULL;
-static bool is_current = false;
+static KlusterCatalogCache cache = {"global keys", sizeof(Oid), sizeof(Entry)};
 
 static Oid
 conflict_operator(Relation index, int position)
@@ -96,35 +94,17 @@ read_global(Oid own)
 	return global;
 }
 
-static void
-invalidate(Datum argument, Oid relid)
-{
-	is_current = false;
-}
-
 Oid
 kluster_global_index(Oid index)
 {
-	HASHCTL control = {.keysize = sizeof(Oid), .entrysize = sizeof(Entry)};
-	static bool is_registered = false;
 	const Entry *entry;
 	Oid global;
 
-	if (!is_registered)
-		CacheRegisterRelcacheCallback(invalidate, (Datum) 0);
-	is_registered = true;
-	if (!is_current)
-	{
-		hash_destroy(cache);
-		cache = NULL;
-		cache = hash_create("kluster global keys", 64, &control, HASH_ELEM | HASH_BLOBS);
-		is_current = true;
-	}
-	entry = hash_search(cache, &index, HASH_FIND, NULL);
+	entry = kluster_find_cached(&cache, &index);
 	if (entry != NULL)
 		return entry->global;
 	global = read_global(index);
-	((Entry *) hash_search(cache, &index, HASH_ENTER, NULL))->global = global;
+	((Entry *) kluster_add_cached(&cache, &index))->global = global;
 	return global;
 }
 

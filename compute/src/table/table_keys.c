@@ -16,6 +16,7 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
+#include "base/catalog_cache.h"
 #include "table/foreign_key.h"
 #include "table/table_keys.h"
 
@@ -83,7 +84,7 @@ begin_cache(void)
 	{
 		context = AllocSetContextCreate(CacheMemoryContext, "kluster foreign keys", ALLOCSET_SMALL_SIZES);
 		CacheRegisterSyscacheCallback(CONSTROID, invalidate, (Datum) 0);
-		CacheRegisterRelcacheCallback(invalidate_table, (Datum) 0);
+		kluster_watch_relations(invalidate_table);
 	}
 	MemoryContextReset(context);
 	control.hcxt = context;

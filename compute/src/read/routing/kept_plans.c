@@ -14,6 +14,7 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
+#include "base/catalog_cache.h"
 #include "read/routing/kept_plans.h"
 
 /* For all plans of a session. That of a lookup has 4 to 16 kB. */
@@ -120,7 +121,7 @@ begin(void)
 
 	entries = hash_create("kluster plans", 64, &of_plans, HASH_ELEM | HASH_BLOBS);
 	statements = hash_create("kluster routed statements", 16, &of_statements, HASH_ELEM | HASH_BLOBS);
-	CacheRegisterRelcacheCallback(note_changed_table, (Datum) 0);
+	kluster_watch_relations(note_changed_table);
 	CacheRegisterSyscacheCallback(PROCOID, note_changed_object, (Datum) 0);
 	CacheRegisterSyscacheCallback(TYPEOID, note_changed_object, (Datum) 0);
 }

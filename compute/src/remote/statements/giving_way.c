@@ -10,6 +10,7 @@
 #include "utils/lsyscache.h"
 #include "utils/resowner.h"
 
+#include "base/catalog_cache.h"
 #include "base/compat.h"
 #include "remote/statements/giving_way.h"
 
@@ -90,7 +91,7 @@ kluster_give_way(void)
 	ResourceOwner caller = CurrentResourceOwner;
 
 	if (!is_registered)
-		CacheRegisterRelcacheCallback(note_change, (Datum) 0);
+		kluster_watch_relations(note_change);
 	is_registered = true;
 	has_changed = false;
 	given_up = weak_holds();
