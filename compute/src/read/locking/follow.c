@@ -19,6 +19,9 @@
 #include "table/part.h"
 #include "table/table_shape.h"
 
+/* Of searches for a row that others move from partition to partition. */
+#define MOST_ROUNDS 100
+
 static int64 *
 lineages_of(const KlusterRowLocker *locker, const List *rows)
 {
@@ -115,8 +118,10 @@ count_text(const List *partitions, uint32 shard, const char *condition)
 	foreach(cell, partitions)
 		if (kluster_reading_shard(kluster_table(lfirst_oid(cell))->shard) == shard)
 		{
-			appendStringInfo(&sql, "%sSELECT %u, COUNT(*) FROM ", sql.len == 0 ? "" : " UNION ALL ",
-							 lfirst_oid(cell));
+			appendStringInfo(&sql,
+							 "%sSELECT %u, COUNT(*), SUM(" KLUSTER_BIRTH ") + SUM(" KLUSTER_ROW_VERSION
+							 ") FROM ",
+							 sql.len == 0 ? "" : " UNION ALL ", lfirst_oid(cell));
 			kluster_append_table(&sql, kluster_table(lfirst_oid(cell)));
 			appendStringInfo(&sql, " WHERE %s HAVING COUNT(*) > 0", condition);
 		}
@@ -124,7 +129,7 @@ count_text(const List *partitions, uint32 shard, const char *condition)
 }
 
 /*
- * For each partition that has such rows, its OID and their number. The commit that has moved them may not have reached their shard yet, and they
+ * For each partition that has such rows, its OID, their number and a sum of their stamps. The commit that has moved them may not have reached their shard yet, and they
  * may move again. Snapshots cover both, unless the statement still needs its own.
  */
 static List *
@@ -157,9 +162,9 @@ destinations(const List *partitions, const char *condition)
 	return found;
 }
 
-/* The partitions of a distributed table have the same columns. */
-static void
-lock_in(Oid partition, int count, const KlusterRowLocker *locker, const Search *search)
+/* The partitions of a distributed table have the same columns. Returns the rows that were still there. */
+static const List *
+lock_in(Oid partition, const KlusterRowLocker *locker, const Search *search)
 {
 	KlusterRowLocker *there = kluster_row_locker(partition, locker->alias, locker->strength);
 	const List *moved;
@@ -170,14 +175,12 @@ lock_in(Oid partition, int count, const KlusterRowLocker *locker, const Search *
 		kluster_table_of_part(partition) != kluster_table_of_part(locker->relid))
 		kluster_raise_moved_row();
 	moved = find_in(there, search);
-	/* They have moved on already. */
-	if (list_length(moved) < count)
-		kluster_raise_moved_row();
 	there->policy = locker->policy;
 	there->fields = locker->fields;
 	foreach(cell, moved)
 		((KlusterFoundRow *) lfirst(cell))->moved_to = partition;
 	kluster_lock_rows(there, moved);
+	return moved;
 }
 
 void
@@ -199,18 +202,49 @@ search_for(const KlusterRowLocker *locker, const List *missed)
 	return search;
 }
 
+/*
+ * Returns the rows to search again, because some have moved on before they were read; otherwise NIL. A snapshot beside this transaction
+ * also has the rows that the transaction has removed. These give the same sum of stamps again, which `sums` tells.
+ */
+static const List *
+lock_in_destinations(const KlusterRowLocker *locker, const List *partitions, const Search *search,
+					 List **sums)
+{
+	const List *left = search->missed;
+	int known = list_length(*sums);
+	const ListCell *cell;
+
+	foreach(cell, destinations(partitions, search->condition))
+	{
+		char **destination = lfirst(cell);
+		Search rest = left == search->missed ? *search : search_for(locker, left);
+		const List *locked = lock_in(atooid(destination[0]), locker, &rest);
+
+		left = list_difference_ptr(left, locked);
+		if (left == NIL)
+			break;
+		if (list_length(locked) < atoi(destination[1]))
+			*sums = list_append_unique(*sums, makeString(destination[2]));
+	}
+	return list_length(*sums) > known ? left : NIL;
+}
+
 List *
 kluster_follow_rows(KlusterRowLocker *locker, const List *missed)
 {
 	Search search = search_for(locker, missed);
 	List *moved = find_in(locker, &search);
-	const List *partitions =
-		list_length(moved) < list_length(missed) ? partitions_beside(locker->relid) : NIL;
-	const ListCell *cell;
+	const List *left = list_difference_ptr(missed, moved);
+	const List *partitions = left != NIL ? partitions_beside(locker->relid) : NIL;
+	List *sums = NIL;
 
-	if (partitions != NIL && moved != NIL)
-		search = search_for(locker, list_difference_ptr(missed, moved));
-	foreach(cell, destinations(partitions, search.condition))
-		lock_in(atooid(((char **) lfirst(cell))[0]), atoi(((char **) lfirst(cell))[1]), locker, &search);
+	for (int round = 0; partitions != NIL && left != NIL; round++)
+	{
+		if (round == MOST_ROUNDS)
+			kluster_raise_moved_row();
+		if (list_length(left) < list_length(search.missed))
+			search = search_for(locker, left);
+		left = lock_in_destinations(locker, partitions, &search, &sums);
+	}
 	return moved;
 }
