@@ -55,6 +55,7 @@
 #include "remote/transactions/decision_writer.h"
 #include "remote/transactions/isolation.h"
 #include "remote/transactions/silence.h"
+#include "remote/transactions/term.h"
 #include "table/dump.h"
 #include "table/keys/earlier_key.h"
 #include "table/table_shape.h"
@@ -87,6 +88,7 @@ _PG_init(void)
 	kluster_closure_init();
 	kluster_freshness_init();
 	kluster_fence_init();
+	kluster_term_init();
 	kluster_members_init();
 	kluster_notes_init();
 	kluster_global_transaction_init();

@@ -16,6 +16,7 @@
 #include "remote/connections/footprint.h"
 #include "remote/connections/state.h"
 #include "remote/statements/statement.h"
+#include "remote/transactions/term.h"
 #include "table/global_key.h"
 #include "table/mirrors.h"
 #include "table/options.h"
@@ -102,7 +103,7 @@ locked_leaves(Oid global)
 }
 
 static List *
-add_columns(List *columns, KlusterKeyProbe *probe, const char *locking)
+add_columns(List *columns, List **shards, KlusterKeyProbe *probe, const char *locking)
 {
 	KlusterIndexRow *rows = palloc(sizeof(KlusterIndexRow) * list_length(probe->rows));
 	const ListCell *cell;
@@ -114,6 +115,7 @@ add_columns(List *columns, KlusterKeyProbe *probe, const char *locking)
 		StringInfoData text;
 		int count = 0;
 
+		*shards = list_append_unique_oid(*shards, kluster_reading_shard(leaf->shard));
 		for (int i = 0; i < list_length(probe->rows); i++)
 			if (list_nth_oid(probe->homes, i) != leaf->index)
 				rows[count++] = *(const KlusterIndexRow *) list_nth(probe->rows, i);
@@ -151,7 +153,7 @@ take_request(List **columns, uint32 shard, bool locks)
 		*columns = foreach_delete_current(*columns, cell);
 	}
 
-	/* A former primary lacks the newest rows. It is read-only, so it refuses this. */
+	/* A primary that has restarted can have changes that nobody has acknowledged. It is read-only, so it refuses this. */
 	if (locks)
 		appendStringInfo(&sql, ", EXISTS (SELECT 1 FROM %s WHERE FALSE FOR UPDATE)",
 						 ((const Column *) linitial(request->columns))->table);
@@ -182,28 +184,54 @@ take_answer(const Request *request)
 	}
 }
 
-void
-kluster_probe_keys(const List *probes, const char *locking)
+/* Returns the answered Requests. */
+static List *
+ask_shards(List *columns, bool locks)
 {
-	List *columns = NIL;
-	const ListCell *cell;
+	List *answered = NIL;
 
-	foreach(cell, probes)
-	{
-		KLUSTER_ASSERT(list_length(((KlusterKeyProbe *) lfirst(cell))->rows) <= KLUSTER_PROBED_ROWS);
-		columns = add_columns(columns, lfirst(cell), locking);
-	}
 	while (columns != NIL)
 	{
 		List *shards = NIL;
 		List *requests = NIL;
+		const ListCell *cell;
 
 		foreach(cell, columns)
 			shards = list_append_unique_oid(shards, ((const Column *) lfirst(cell))->shard);
 		foreach(cell, shards)
-			requests = lappend(requests, take_request(&columns, lfirst_oid(cell), *locking != '\0'));
+			requests = lappend(requests, take_request(&columns, lfirst_oid(cell), locks));
 		kluster_ask_together(requests);
-		foreach(cell, requests)
-			take_answer(lfirst(cell));
+		answered = list_concat(answered, requests);
+	}
+	return answered;
+}
+
+void
+kluster_probe_keys(const List *probes, const char *locking)
+{
+	List *columns = NIL;
+	List *shards = NIL;
+	List *requests;
+	const ListCell *cell;
+	uint64 term;
+
+	foreach(cell, probes)
+	{
+		KLUSTER_ASSERT(list_length(((KlusterKeyProbe *) lfirst(cell))->rows) <= KLUSTER_PROBED_ROWS);
+		columns = add_columns(columns, &shards, lfirst(cell), locking);
+	}
+	if (columns == NIL)
+		return;
+
+	/* A probe leaves no lock, so whoever writes the value later must find the term. It is repeated once for each failover. */
+	do
+	{
+		term = kluster_agree_on_term(shards);
+		requests = ask_shards(list_copy(columns), *locking != '\0');
+	} while (kluster_agree_on_term(shards) != term);
+	foreach(cell, requests)
+	{
+		take_answer(lfirst(cell));
+		kluster_rely_on(((const Request *) lfirst(cell))->question.connection);
 	}
 }

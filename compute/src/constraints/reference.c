@@ -23,6 +23,7 @@
 #include "read/row_digest.h"
 #include "read/snapshot_rows.h"
 #include "remote/transactions/commit_wait.h"
+#include "remote/transactions/term.h"
 #include "table/mirrors.h"
 #include "table/options.h"
 #include "table/table_shape.h"
@@ -90,6 +91,10 @@ kluster_await_referencing_on(const KlusterReference *reference, uint32 shard)
 	bool is_other = !kluster_is_sharded(reference->changed) ||
 					shard != kluster_reading_shard(kluster_table(reference->changed)->shard);
 
+	/* The search leaves no lock, so whoever stores a referencing row later must find the term. */
+	if (is_other && kluster_is_sharded(reference->changed))
+		(void) kluster_agree_on_term(
+			list_make2_oid(shard, kluster_reading_shard(kluster_table(reference->changed)->shard)));
 	if (is_other)
 		kluster_await_prepared(shard);
 	else

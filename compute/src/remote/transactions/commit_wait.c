@@ -12,6 +12,7 @@
 #include "remote/connections/state.h"
 #include "remote/statements/global_transaction.h"
 #include "remote/transactions/commit_wait.h"
+#include "remote/transactions/term.h"
 
 /* In µs. */
 #define FIRST_PAUSE 500L
@@ -78,6 +79,7 @@ void
 kluster_await_prepared(uint32 shard)
 {
 	await_prepared(shard, reading_connection);
+	kluster_rely_on(reading_connection(shard));
 }
 
 void
@@ -93,6 +95,6 @@ kluster_await_recovered(uint32 shard)
 
 	if (connection->settled_session == kluster_connection_number(connection))
 		return;
-	kluster_await_prepared(shard);
+	await_prepared(shard, reading_connection);
 	connection->settled_session = kluster_connection_number(connection);
 }

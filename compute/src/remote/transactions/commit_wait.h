@@ -9,7 +9,7 @@
 
 #include "postgres.h"
 
-/* Returns when the branches that are prepared on the shard now have ended. */
+/* Returns when the branches that are prepared on the shard now have ended. The transaction then relies on its rows (term.h). */
 extern void kluster_await_prepared(uint32 shard);
 
 /* The same outside of the transaction. */

@@ -41,6 +41,7 @@
 
 #include <mysqld_error.h>
 
+#include "access/xact.h"
 #include "miscadmin.h"
 #include "utils/timestamp.h"
 
@@ -56,6 +57,7 @@
 #include "remote/connections/wire.h"
 #include "remote/statements/branch.h"
 #include "remote/transactions/isolation.h"
+#include "remote/transactions/term.h"
 #include "remote/transactions/two_phase.h"
 
 /* In µs, between attempts to commit a branch whose shard does not answer. */
@@ -199,12 +201,8 @@ prepare_together(List *writers)
 	}
 }
 
-/*
- * MySQL releases the locks of a branch without changes when it is prepared. Whoever gets one of them must find the other branches
- * prepared already (commit_wait.h).
- */
-static void
-prepare_all(List *writers)
+static List *
+with_changes(List *writers)
 {
 	List *changing = NIL;
 	ListCell *cell;
@@ -212,6 +210,18 @@ prepare_all(List *writers)
 	foreach(cell, writers)
 		if (kluster_footprint(lfirst(cell))->stored_level != 0)
 			changing = lappend(changing, lfirst(cell));
+	return changing;
+}
+
+/*
+ * MySQL releases the locks of a branch without changes when it is prepared. Whoever gets one of them must find the other branches
+ * prepared already (commit_wait.h).
+ */
+static void
+prepare_all(List *writers)
+{
+	List *changing = with_changes(writers);
+
 	kluster_fault("before_prepare");
 	prepare_together(changing);
 	prepare_together(list_difference_ptr(writers, changing));
@@ -401,6 +411,25 @@ commit_definitions(const KlusterLogTransaction *ddl)
 	PG_END_TRY();
 }
 
+/* A branch without changes needs no acknowledgement, so a former primary would commit it. */
+static void
+confirm_primaries(const Participants *participants)
+{
+	List *changing = with_changes(participants->writers);
+	ListCell *cell;
+
+	foreach(cell, list_difference_ptr(participants->writers, changing))
+		kluster_rely_on(lfirst(cell));
+	foreach(cell, participants->readers)
+	{
+		const KlusterConnection *reader = lfirst(cell);
+
+		if (reader->has_read_locks || (IsolationIsSerializable() && (reader->used || !reader->has_snapshot)))
+			kluster_rely_on(reader);
+	}
+	kluster_confirm_terms(changing);
+}
+
 void
 kluster_commit_shards(const KlusterLogTransaction *ddl)
 {
@@ -411,6 +440,7 @@ kluster_commit_shards(const KlusterLogTransaction *ddl)
 	kluster_each_connection(collect, &participants);
 	foreach(cell, participants.readers)
 		end_reader(lfirst(cell));
+	confirm_primaries(&participants);
 	if (list_length(participants.writers) == 1 && ddl == NULL &&
 		(participants.readers == NIL || !kluster_commits_through_gate()))
 		commit_in_one_phase(linitial(participants.writers));
