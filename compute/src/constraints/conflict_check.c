@@ -24,6 +24,7 @@
 #include "index/index_values.h"
 #include "read/snapshot_rows.h"
 #include "remote/transactions/isolation.h"
+#include "table/row_stamps.h"
 
 /* A former row is compared with about this many written ones. The shard searches for the others, so that the time does not grow with the square of the rows. */
 #define RECENT_ROWS 250
@@ -369,6 +370,18 @@ raise_violation(const Portion *portion, int number)
 }
 
 static bool
+is_settled(KlusterConflictCheck *check, const KlusterIndexRow *row)
+{
+	ListCell *cell;
+
+	foreach(cell, check->searched_places)
+		if (!kluster_are_candidates_settled(search_of(check, lfirst(cell)), row, 1))
+			return false;
+	return true;
+}
+
+/* Without `locking`, it raises no error for a row that another transaction may be removing. */
+static bool
 is_violated(const KlusterKeyCheck *key_check, const char *locking, bool raises)
 {
 	KlusterConflictCheck *check = (KlusterConflictCheck *) unconstify(KlusterKeyCheck *, key_check);
@@ -382,7 +395,7 @@ is_violated(const KlusterKeyCheck *key_check, const char *locking, bool raises)
 		Portion portion = portion_at(check, first);
 
 		found = find_violation(&portion, locking);
-		if (found >= 0 && raises)
+		if (found >= 0 && raises && (*locking != '\0' || is_settled(check, &portion.rows[found])))
 			raise_violation(&portion, found);
 		first += portion.count;
 		MemoryContextReset(scratch);
@@ -521,6 +534,28 @@ kluster_search_also(KlusterConflictCheck *check, Oid index)
 	check->searched_places = list_append_unique_ptr(check->searched_places, place_of(check, index, false));
 }
 
+void
+kluster_search_no_others(KlusterConflictCheck *check)
+{
+	check->searched_places = list_truncate(check->searched_places, 1);
+}
+
+void
+kluster_await_other_partitions(KlusterConflictCheck *check)
+{
+	List *places = check->searched_places;
+
+	check->searched_places = list_copy_tail(places, 1);
+	(void) is_violated(&check->check, " FOR SHARE", false);
+	check->searched_places = places;
+}
+
+void
+kluster_refuse_settled_conflicts(KlusterConflictCheck *check)
+{
+	(void) is_violated(&check->check, "", true);
+}
+
 bool
 kluster_searches_others(const KlusterConflictCheck *check)
 {
@@ -594,7 +629,7 @@ kluster_clear_conflict_check(KlusterConflictCheck *check)
 {
 	MemoryContextReset(check->kept);
 	check->rows = NIL;
-	check->searched_places = list_truncate(check->searched_places, 1);
+	kluster_search_no_others(check);
 	check->searched = 0;
 	check->obstacles = NULL;
 }
@@ -673,6 +708,23 @@ kluster_find_in_partition(KlusterConflictCheck *check, Oid index, const KlusterI
 		found->tts_tableOid = IndexGetRelation(index, false);
 		check->found = kluster_rows_of(found->tts_tableOid, kluster_candidate_condition(place->search));
 	}
+	return found;
+}
+
+TupleTableSlot *
+kluster_find_settled(KlusterConflictCheck *check, Oid index, const KlusterIndexRow *row, bool reads_all)
+{
+	TupleTableSlot *found = kluster_find_in_partition(check, index, row, "", reads_all);
+	const KlusterRows *rows = &check->found;
+
+	if (found == NULL || !kluster_are_candidates_settled(place_of(check, index, reads_all)->search, row, 1))
+		return NULL;
+	if (kluster_uses_snapshots())
+		kluster_before_read(
+			&(KlusterRead){rows->shard,
+						   psprintf("SELECT " KLUSTER_BIRTH ", " KLUSTER_ROW_VERSION " FROM %s WHERE %s",
+									rows->table, rows->condition),
+						   rows->relid, true});
 	return found;
 }
 

@@ -38,7 +38,11 @@ extern int kluster_compare_index_rows(const KlusterConflictCheck *check, const K
 
 /* For a global key: also compares the added values with the rows in this index of another partition, until they are cleared. */
 extern void kluster_search_also(KlusterConflictCheck *check, Oid index);
+extern void kluster_search_no_others(KlusterConflictCheck *check);
 extern bool kluster_searches_others(const KlusterConflictCheck *check);
+
+/* Waits for those who write the added values in these partitions. */
+extern void kluster_await_other_partitions(KlusterConflictCheck *check);
 
 /*
  * A row of that partition with these values, in the current memory context; NULL if there is none. `locking`: such as " FOR SHARE", or "".
@@ -50,6 +54,13 @@ kluster_find_in_partition(KlusterConflictCheck *check, Oid index, const KlusterI
 
 /* Right after that has found a row: raises the error if the transaction has a snapshot, and the row has changed since. */
 extern void kluster_require_found_in_snapshot(const KlusterConflictCheck *check);
+
+/* Like kluster_find_in_partition(), for a row that the transaction sees as it is, and nobody else is writing. No lock makes it wait. */
+extern TupleTableSlot *
+kluster_find_settled(KlusterConflictCheck *check, Oid index, const KlusterIndexRow *row, bool reads_all);
+
+/* Raises the error if an added value conflicts with such a row. */
+extern void kluster_refuse_settled_conflicts(KlusterConflictCheck *check);
 
 extern void kluster_clear_conflict_check(KlusterConflictCheck *check);
 

@@ -13,6 +13,7 @@
 #include "constraints/key_text.h"
 #include "index/index_column.h"
 #include "remote/connection.h"
+#include "remote/statements/metadata.h"
 #include "table/exclusion.h"
 #include "table/keys/key_form.h"
 #include "table/keys/overflow.h"
@@ -41,6 +42,7 @@ struct KlusterConflictSearch
 {
 	Oid relid;
 	uint32 shard;
+	bool has_stamps;
 	KlusterKeySide side; /* with the columns that must be equal */
 	char *select;
 	char *from;		/* up to the condition */
@@ -201,17 +203,14 @@ select_text(const KlusterConflictSearch *search)
 
 /*
  * Names the index, because MySQL would read a small table without it, and wait for rows with other values that other
- * transactions have written. It would also read all of a small index that has the needed columns, so a search of the primary key needs one more.
+ * transactions have written.
  */
 static char *
 from_text(const KlusterConflictSearch *search, const char *index)
 {
 	if (index == NULL)
 		return psprintf(" FROM %s", search->side.table);
-	return psprintf(" FROM %s FORCE INDEX (%s) WHERE %s", search->side.table, kluster_identifier(index),
-					strcmp(index, "PRIMARY") == 0 && kluster_table(search->relid)->has_stamps
-						? KLUSTER_ROW_VERSION " IS NOT NULL AND "
-						: "");
+	return psprintf(" FROM %s FORCE INDEX (%s) WHERE ", search->side.table, kluster_identifier(index));
 }
 
 static Bitmapset *
@@ -232,6 +231,7 @@ kluster_begin_conflict_search(Relation table, Relation index, const IndexInfo *i
 
 	search->relid = RelationGetRelid(table);
 	search->shard = kluster_reading_shard(kluster_table(search->relid)->shard);
+	search->has_stamps = kluster_table(search->relid)->has_stamps;
 	search->sources =
 		fields_of(table, reads_all ? all_columns(table) : kluster_index_definition(index)->sources);
 	search->identity = identity_of(table);
@@ -255,6 +255,7 @@ append_by_index_column(StringInfo sql, KlusterConflictSearch *search, const Klus
 {
 	char *name = kluster_identifier(search->column->name);
 
+	appendStringInfoChar(sql, '(');
 	kluster_append_missing(sql, search->column->kind, name);
 	for (int row = 0; row < count; row++)
 	{
@@ -267,6 +268,7 @@ append_by_index_column(StringInfo sql, KlusterConflictSearch *search, const Klus
 		kluster_append_search(sql, search->codec, name, search->keys, search->count);
 		appendStringInfoChar(sql, ')');
 	}
+	appendStringInfoChar(sql, ')');
 }
 
 /* Without a list the shard can keep the statement prepared. */
@@ -301,12 +303,34 @@ kluster_append_conflict_rows(StringInfo sql, KlusterConflictSearch *search, cons
 							 int count)
 {
 	appendStringInfoString(sql, search->from);
+
+	/* For several ranges, MySQL reads all of a small index that has the needed columns, and meets the locks of other values. */
+	if (search->has_stamps && search->count > 0 && (count > 1 || search->column != NULL))
+		appendStringInfoString(sql, KLUSTER_ROW_VERSION " IS NOT NULL AND ");
 	if (search->column != NULL)
 		append_by_index_column(sql, search, rows, count);
 	else if (count == 1)
 		append_equalities(sql, search, rows);
 	else if (search->count > 0)
 		append_by_columns(sql, search, rows, count);
+}
+
+bool
+kluster_are_candidates_settled(KlusterConflictSearch *search, const KlusterIndexRow *rows, int count)
+{
+	StringInfoData sql;
+	const char *seen;
+
+	if (!search->has_stamps)
+		return false;
+	initStringInfo(&sql);
+	appendStringInfoString(&sql, "SELECT CONCAT_WS(' ', COUNT(*), SUM(" KLUSTER_BIRTH
+								 "), SUM(" KLUSTER_ROW_VERSION "))");
+	kluster_append_conflict_rows(&sql, search, rows, count);
+	seen = kluster_value(kluster_connection_for(search->relid, search->shard, KLUSTER_READ), sql.data);
+	return strcmp(seen, kluster_value(kluster_ddl_connection(search->shard),
+									  psprintf("SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; %s",
+											   sql.data))) == 0;
 }
 
 void

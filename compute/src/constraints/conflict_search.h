@@ -44,4 +44,8 @@ extern TupleTableSlot *kluster_next_conflict_candidate(KlusterConflictSearch *se
 /* The MySQL condition that identifies this row. */
 extern char *kluster_candidate_condition(const KlusterConflictSearch *search);
 
+/* Does the transaction see the newest versions of the rows that such a search reads, and is nobody else writing them? Takes no lock. */
+extern bool
+kluster_are_candidates_settled(KlusterConflictSearch *search, const KlusterIndexRow *rows, int count);
+
 #endif

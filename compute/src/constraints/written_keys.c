@@ -82,6 +82,38 @@ kluster_add_changed_keys(const List *keys, TupleTableSlot *row, const Bitmapset 
 	}
 }
 
+static bool
+has_global_values(const KlusterWrittenKey *written)
+{
+	return written->count > 0 && OidIsValid(written->key->global);
+}
+
+bool
+kluster_has_global_values(const List *keys)
+{
+	const ListCell *cell;
+
+	foreach(cell, keys)
+		if (has_global_values(lfirst(cell)))
+			return true;
+	return false;
+}
+
+bool
+kluster_changes_global_key(const List *keys, const Bitmapset *changed)
+{
+	const ListCell *cell;
+
+	foreach(cell, keys)
+	{
+		const KlusterDeferrableKey *key = ((const KlusterWrittenKey *) lfirst(cell))->key;
+
+		if (OidIsValid(key->global) && is_changed(key, changed))
+			return true;
+	}
+	return false;
+}
+
 void
 kluster_check_former_keys(const List *keys, TupleTableSlot *before, const Bitmapset *changed)
 {
@@ -121,28 +153,17 @@ typedef struct Batch
 	List *probes;
 	List *owners; /* for each probe the KlusterWrittenKeys of its rows */
 	int rows;
+	bool has_met_lock; /* also in an earlier one */
 } Batch;
 
-/* For a list, MySQL reads all of a small index, and meets the locks of other values. They are no reason to wait. */
 static void
-ask_for_each_value(KlusterKeyProbe *probe)
+note_doubts(KlusterWrittenKey *written, const KlusterKeyProbe *probe)
 {
-	List *singles = NIL;
-	ListCell *cell;
+	const ListCell *cell;
 
-	for (int i = 0; i < list_length(probe->rows); i++)
-	{
-		KlusterKeyProbe *single = palloc(sizeof(KlusterKeyProbe));
-
-		*single = (KlusterKeyProbe){probe->global, list_make1(list_nth(probe->rows, i)),
-									list_make1_oid(list_nth_oid(probe->homes, i))};
-		singles = lappend(singles, single);
-	}
-	kluster_probe_keys(singles, " FOR SHARE");
-	probe->doubts = NIL;
-	foreach(cell, singles)
-		probe->doubts =
-			list_concat_unique_oid(probe->doubts, ((const KlusterKeyProbe *) lfirst(cell))->doubts);
+	written->has_met_lock |= probe->has_met_lock;
+	foreach(cell, probe->doubts)
+		kluster_search_also(written->check, lfirst_oid(cell));
 }
 
 static void
@@ -151,19 +172,16 @@ ask(Batch *batch)
 	ListCell *probe;
 	ListCell *owners;
 	ListCell *owner;
-	ListCell *doubt;
 
 	kluster_probe_keys(batch->probes, " FOR SHARE");
-	foreach(probe, batch->probes)
-		if (((const KlusterKeyProbe *) lfirst(probe))->has_met_lock &&
-			list_length(((const KlusterKeyProbe *) lfirst(probe))->rows) > 1)
-			ask_for_each_value(lfirst(probe));
 	forboth(probe, batch->probes, owners, batch->owners)
+	{
+		batch->has_met_lock |= ((const KlusterKeyProbe *) lfirst(probe))->has_met_lock;
 		foreach(owner, (List *) lfirst(owners))
-			foreach(doubt, ((const KlusterKeyProbe *) lfirst(probe))->doubts)
-				kluster_search_also(((KlusterWrittenKey *) lfirst(owner))->check, lfirst_oid(doubt));
+			note_doubts(lfirst(owner), lfirst(probe));
+	}
 	MemoryContextReset(batch->context);
-	*batch = (Batch){batch->context};
+	*batch = (Batch){batch->context, .has_met_lock = batch->has_met_lock};
 }
 
 static void
@@ -185,9 +203,8 @@ add_to_batch(Batch *batch, KlusterWrittenKey *written, int number)
 		ask(batch);
 }
 
-/* Lets the checks of global keys also search the partitions that may have their values. */
-static void
-probe_other_partitions(const List *keys)
+bool
+kluster_probe_written_keys(const List *keys)
 {
 	Batch batch = {NULL};
 	MemoryContext caller;
@@ -197,13 +214,15 @@ probe_other_partitions(const List *keys)
 
 	foreach(cell, keys)
 	{
-		const KlusterWrittenKey *written = lfirst(cell);
+		KlusterWrittenKey *written = lfirst(cell);
 
-		if (written->count > 0 && OidIsValid(written->key->global))
+		written->has_met_lock = false;
+		kluster_search_no_others(written->check);
+		if (has_global_values(written))
 			globals = list_append_unique_oid(globals, written->key->global);
 	}
 	if (globals == NIL)
-		return;
+		return false;
 	batch.context =
 		AllocSetContextCreate(CurrentMemoryContext, "kluster probed keys", ALLOCSET_DEFAULT_SIZES);
 	caller = MemoryContextSwitchTo(batch.context);
@@ -218,6 +237,17 @@ probe_other_partitions(const List *keys)
 	ask(&batch);
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(batch.context);
+	return batch.has_met_lock;
+}
+
+void
+kluster_await_key_writers(const List *keys)
+{
+	const ListCell *cell;
+
+	foreach(cell, keys)
+		if (((const KlusterWrittenKey *) lfirst(cell))->has_met_lock)
+			kluster_await_other_partitions(((const KlusterWrittenKey *) lfirst(cell))->check);
 }
 
 static bool
@@ -235,9 +265,10 @@ clear(KlusterWrittenKey *written)
 	kluster_clear_conflict_check(written->check);
 }
 
-bool
-kluster_has_many_written_keys(const List *keys)
+List *
+kluster_crowded_keys(const List *keys)
 {
+	List *crowded = NIL;
 	const ListCell *cell;
 
 	foreach(cell, keys)
@@ -245,22 +276,17 @@ kluster_has_many_written_keys(const List *keys)
 		const KlusterWrittenKey *written = lfirst(cell);
 
 		if (written->count >= MANY_VALUES && !written->has_duplicates)
-			return true;
+			crowded = lappend(crowded, lfirst(cell));
 	}
-	return false;
+	return crowded;
 }
 
 void
 kluster_forget_unique_keys(const List *keys)
 {
-	List *undecided = NIL;
 	const ListCell *cell;
 
 	foreach(cell, keys)
-		if (!((const KlusterWrittenKey *) lfirst(cell))->has_duplicates)
-			undecided = lappend(undecided, lfirst(cell));
-	probe_other_partitions(undecided);
-	foreach(cell, undecided)
 	{
 		KlusterWrittenKey *written = lfirst(cell);
 		KlusterKeyCheck *check = kluster_conflict_key_check(written->check);
@@ -277,7 +303,6 @@ kluster_check_written_keys(const List *keys)
 {
 	const ListCell *cell;
 
-	probe_other_partitions(keys);
 	foreach(cell, keys)
 	{
 		KlusterWrittenKey *written = lfirst(cell);

@@ -19,6 +19,7 @@ typedef struct KlusterWrittenKey
 	KlusterConflictCheck *check; /* has the values */
 	int count;
 	bool has_duplicates; /* were found before the end of the statement, which may still remove them */
+	bool has_met_lock;	 /* in the last probe */
 } KlusterWrittenKey;
 
 /* The keys of the table that have any of the columns; NIL if there are none. */
@@ -36,10 +37,22 @@ extern void kluster_add_changed_keys(const List *keys, TupleTableSlot *row, cons
 /* Before that, for an UPDATE: a constraint that is not deferrable has refused earlier rows that conflict with the former one. */
 extern void kluster_check_former_keys(const List *keys, TupleTableSlot *before, const Bitmapset *changed);
 
-/* Are there so many values that those which are unique already should be forgotten? */
-extern bool kluster_has_many_written_keys(const List *keys);
+extern bool kluster_has_global_values(const List *keys);
+extern bool kluster_changes_global_key(const List *keys, const Bitmapset *changed);
 
-/* Forgets them. All rows must be stored. */
+/*
+ * Lets the checks of global keys also search the partitions that may have their values. All rows must be stored. Returns whether another
+ * transaction may be writing one of the values.
+ */
+extern bool kluster_probe_written_keys(const List *keys);
+
+/* After that probe: waits for such transactions. */
+extern void kluster_await_key_writers(const List *keys);
+
+/* The keys with so many values that those which are unique already should be forgotten. */
+extern List *kluster_crowded_keys(const List *keys);
+
+/* Forgets them, after their probe. */
 extern void kluster_forget_unique_keys(const List *keys);
 
 /*
@@ -48,7 +61,7 @@ extern void kluster_forget_unique_keys(const List *keys);
  */
 extern bool kluster_must_skip(const List *keys, const List *arbiters, TupleTableSlot *row);
 
-/* Call it at the end of the statement, when all rows are stored, with the keys of all its tables. */
+/* Call it at the end of the statement, with the keys of all its tables, after their probe. */
 extern void kluster_check_written_keys(const List *keys);
 
 #endif

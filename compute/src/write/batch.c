@@ -271,6 +271,9 @@ change_of(const KlusterBatch *batch, const char *sql, int rows)
 		.sql = sql,
 		.names_key = true,
 		.rows = rows,
+		.replay = kluster_changes_global_key(batch->modify->written_keys, batch->changed)
+					  ? KLUSTER_NEEDS_REPLAY
+					  : KLUSTER_ALLOWS_REPLAY,
 	};
 }
 

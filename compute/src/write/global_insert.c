@@ -99,6 +99,7 @@ probe(const KlusterModify *modify, TupleTableSlot *row, bool only_arbiters, cons
 	return searches;
 }
 
+/* `locking`: NULL for kluster_find_settled(). */
 static TupleTableSlot *
 read_rival(const KlusterModify *modify, const Search *search, const char *locking)
 {
@@ -107,8 +108,11 @@ read_rival(const KlusterModify *modify, const Search *search, const char *lockin
 
 	foreach(cell, search->probe.doubts)
 	{
-		TupleTableSlot *found = kluster_find_in_partition(search->written->check, lfirst_oid(cell),
-														  linitial(search->probe.rows), locking, reads_all);
+		KlusterConflictCheck *check = search->written->check;
+		const KlusterIndexRow *row = linitial(search->probe.rows);
+		TupleTableSlot *found =
+			locking == NULL ? kluster_find_settled(check, lfirst_oid(cell), row, reads_all)
+							: kluster_find_in_partition(check, lfirst_oid(cell), row, locking, reads_all);
 
 		if (found != NULL)
 			return found;
@@ -116,14 +120,18 @@ read_rival(const KlusterModify *modify, const Search *search, const char *lockin
 	return NULL;
 }
 
-/* After a probe with locks. If that met none, nobody is changing the value, and a mere lock of its row is no reason to wait. */
+/* A mere lock of the row is no reason to wait, and a row that is skipped gets none. */
 static TupleTableSlot *
 await_rival(const KlusterModify *modify, const Search *search, const char *locking)
 {
-	bool is_settled = !search->probe.has_met_lock && !kluster_uses_snapshots();
-	TupleTableSlot *found = is_settled ? read_rival(modify, search, "") : NULL;
+	TupleTableSlot *found = read_rival(modify, search, NULL);
 
-	return found != NULL ? found : read_rival(modify, search, locking);
+	if (found != NULL)
+		return found;
+	found = read_rival(modify, search, locking);
+	if (found != NULL && is_arbiter(modify, search->written->key))
+		kluster_require_found_in_snapshot(search->written->check);
+	return found;
 }
 
 TupleTableSlot *
@@ -134,15 +142,12 @@ kluster_find_rival(KlusterModify *modify, TupleTableSlot *row)
 	if (!modify->has_global_arbiter)
 		return NULL;
 	kluster_before_change(modify);
-
-	/* DO NOTHING must wait for whoever is deleting the row. */
-	foreach(cell, probe(modify, row, true, modify->upsert != NULL ? "" : " FOR SHARE"))
+	foreach(cell, probe(modify, row, true, ""))
 	{
+		/* DO NOTHING must wait for whoever is deleting the row. */
 		TupleTableSlot *found = modify->upsert != NULL ? read_rival(modify, lfirst(cell), "")
 													   : await_rival(modify, lfirst(cell), " FOR SHARE");
 
-		if (found != NULL && modify->upsert == NULL)
-			kluster_require_found_in_snapshot(((const Search *) lfirst(cell))->written->check);
 		if (found != NULL)
 			return found;
 	}
@@ -184,7 +189,6 @@ kluster_keep_new_row(KlusterModify *modify, TupleTableSlot *row, int attempt)
 			continue;
 		if (!is_arbiter(modify, search->written->key))
 			raise_duplicate(modify, search);
-		kluster_require_found_in_snapshot(search->written->check);
 		if (!gives_way)
 			kluster_take_back_change(modify->table->shard);
 		return false;

@@ -479,20 +479,12 @@ append_row(KlusterModify *modify, StringInfo start, TupleTableSlot *slot)
 	MemoryContextReset(modify->scratch);
 }
 
-/* Long statements would otherwise keep the keys of all rows until their end. */
-static void
-forget_unique_keys(KlusterModify *modify)
+static KlusterReplay
+replay_of(const KlusterModify *modify)
 {
-	MemoryContext caller;
-
-	if (modify->defers || !kluster_has_many_written_keys(modify->written_keys))
-		return;
-	kluster_await_change(modify->table->shard);
-	modify->unanswered = false;
-	caller = MemoryContextSwitchTo(modify->scratch);
-	kluster_forget_unique_keys(modify->written_keys);
-	MemoryContextSwitchTo(caller);
-	MemoryContextReset(modify->scratch);
+	if (modify->conflicts != NULL || modify->is_revocable)
+		return KLUSTER_NO_REPLAY;
+	return kluster_has_global_values(modify->written_keys) ? KLUSTER_NEEDS_REPLAY : KLUSTER_ALLOWS_REPLAY;
 }
 
 uint64
@@ -510,6 +502,7 @@ kluster_send_rows(KlusterModify *modify)
 		.rows = modify->rows,
 		.is_revocable = modify->is_revocable,
 		.references = modify->references,
+		.replay = replay_of(modify),
 	};
 
 	modify->is_sending = true;
@@ -534,7 +527,7 @@ kluster_send_rows(KlusterModify *modify)
 		forget_searches(modify->conflicts);
 	modify->rows = 0;
 	modify->is_sending = false;
-	forget_unique_keys(modify);
+	kluster_limit_written_keys(modify);
 	return stored;
 }
 

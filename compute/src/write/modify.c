@@ -333,12 +333,12 @@ log_references(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pla
 }
 
 static void
-check_key_order(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *after)
+note_key_change(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *after)
 {
 	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
 
 	if (!kluster_has_inner_changes(modify))
-		kluster_check_key_order(modify->estate, modify->written_keys, target->ri_oldTupleSlot, after,
+		kluster_note_key_change(modify->estate, modify->written_keys, target->ri_oldTupleSlot, after,
 								KLUSTER_ORDER_OF_VALUES |
 									(kluster_is_referenced(modify->references) ? KLUSTER_REAL_ORDER : 0));
 	MemoryContextSwitchTo(caller);
@@ -355,7 +355,7 @@ move_to_part(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot,
 		before = kluster_former_row(modify, target, plan_slot);
 	if (!change_row(modify, target, plan_slot, NULL))
 		return NULL;
-	check_key_order(modify, target, slot);
+	note_key_change(modify, target, slot);
 	kluster_queue_early_triggers(modify->early, modify->owner, target, &before, slot);
 	kluster_store_updated(modify, target, part, row);
 	kluster_capture_change(modify, target, plan_slot, slot);
@@ -410,7 +410,7 @@ check_indexes(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *plan
 		kluster_pass_guards(modify->guards, after, changed, modify->estate);
 	if (!kluster_has_inner_changes(modify))
 		kluster_check_former_keys(modify->written_keys, target->ri_oldTupleSlot, changed);
-	check_key_order(modify, target, after);
+	note_key_change(modify, target, after);
 	kluster_add_changed_keys(modify->written_keys, after, changed);
 	MemoryContextSwitchTo(caller);
 }
@@ -452,6 +452,7 @@ kluster_update(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 	kluster_note_stored(modify, slot);
 	kluster_capture_change(modify, target, plan_slot, slot);
 	log_references(modify, target, plan_slot, slot);
+	kluster_limit_written_keys(modify);
 	return with_version(modify, slot, kluster_own_version());
 }
 

@@ -7,10 +7,13 @@
 #include "access/xact.h"
 #include "executor/executor.h"
 #include "lib/ilist.h"
+#include "utils/memutils.h"
 #include "utils/rel.h"
 
 #include "table/table_shape.h"
 #include "write/batch.h"
+#include "write/keys/key_order.h"
+#include "write/keys/key_rivals.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
 #include "write/pending.h"
@@ -142,6 +145,25 @@ kluster_await_rows(EState *estate)
 }
 
 void
+kluster_limit_written_keys(KlusterModify *modify)
+{
+	List *keys = modify->defers ? NIL : kluster_crowded_keys(modify->written_keys);
+	MemoryContext caller;
+
+	if (keys == NIL)
+		return;
+	if (kluster_batch_waits(modify->batch))
+		kluster_send_waiting(modify->estate, modify);
+	kluster_await_change(modify->table->shard);
+	modify->unanswered = false;
+	caller = MemoryContextSwitchTo(modify->scratch);
+	kluster_probe_in_turn(modify->estate, keys, false);
+	kluster_forget_unique_keys(keys);
+	MemoryContextSwitchTo(caller);
+	MemoryContextReset(modify->scratch);
+}
+
+void
 kluster_finish_changes(EState *estate)
 {
 	List *keys = NIL;
@@ -160,6 +182,9 @@ kluster_finish_changes(EState *estate)
 		modify->running_in = InvalidSubTransactionId;
 		keys = list_concat(keys, modify->written_keys);
 	}
+	kluster_check_key_order(estate);
+	if (keys != NIL)
+		kluster_probe_in_turn(estate, keys, true);
 	kluster_check_written_keys(keys);
 	list_free(keys);
 	kluster_enforce_references(estate);

@@ -161,6 +161,9 @@ extern void kluster_send_interfering(KlusterModify *modify);
 /* Sends the rows of all tables, as far as they only wait to be sent together. */
 extern void kluster_send_collected(EState *estate);
 
+/* Checks and forgets the written values of keys if they are many. A long statement would otherwise keep all until its end. */
+extern void kluster_limit_written_keys(KlusterModify *modify);
+
 /* Waits until the shards have stored the rows that the statement has sent. */
 extern void kluster_await_rows(EState *estate);
 

@@ -3,7 +3,7 @@ import { startComputeNode, type ComputeNode } from '../../support/compute-node.t
 import { seedsOf } from '../../support/lifetime/seeds.ts';
 import { compareSchedules, playToEnd } from '../../support/schedules/compare.ts';
 import { layoutOf } from '../../support/schedules/layouts.ts';
-import { openTrack, raceOfNumbers, runAllRaces } from '../../support/schedules/races.ts';
+import { openTrack, raceForGlobalValues, raceOfNumbers, runAllRaces } from '../../support/schedules/races.ts';
 import { Stage } from '../../support/schedules/stage.ts';
 import { startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
 import { outcomeOf } from '../../support/two-servers.ts';
@@ -54,6 +54,7 @@ it('has no orphan, duplicate, lost update or deadlock after races', async () => 
   });
   await runAllRaces(track, { level: 'read committed', rounds: 15 });
   await raceOfNumbers(track, 10);
+  await raceForGlobalValues(track, { level: 'read committed', rounds: 15 });
 });
 
 it('ends a deadlock through FOR KEY SHARE whose younger transaction is on another compute node', async () => {

@@ -117,3 +117,30 @@ update t set d = d + 10 where u = 7
 begin; update t set d = 5
 select k from t where d = 5 order by k
 rollback
+
+-- case: ranges-of-an-exclusion-constraint-grow
+create table stay (id int primary key, during int4range, exclude using gist (during with &&)); insert into stay select i, int4range(i * 10, i * 10 + 2) from generate_series(1, 8) i
+K: alter table stay set (distribute_by = id, partitions = 2)
+update stay set during = int4range(lower(during), upper(during) + 1) where id = 1
+update stay set during = int4range(lower(during), upper(during) + 1)
+update stay set during = int4range(lower(during), upper(during) + 10)
+table stay
+
+-- case: delete-beside-an-upsert
+create table item (id int primary key, k int, code int unique); insert into item select i, i, i from generate_series(1, 8) i
+K: alter table item set (distribute_by = k, partitions = 2)
+with gone as (delete from item where id = 1 returning *) insert into item select id, 3, code from gone on conflict (id) do update set k = excluded.k returning *
+with gone as (delete from item where id = 2) insert into item values (2, 3, 2) on conflict (id) do update set k = excluded.k returning *
+with gone as (delete from item where id = 3 returning *) insert into item select 4, 1, code from gone on conflict (id) do update set k = excluded.k, code = excluded.code returning *
+with gone as (delete from item where id > 4) insert into item values (5, 1, 5), (6, 1, 6), (7, 3, 7) on conflict (code) do update set k = excluded.k returning *
+with changed as (update item set code = code + 100 where id = 5) insert into item values (5, 3, 5) on conflict (id) do update set k = excluded.k returning *
+table item
+
+-- case: more-changed-values-than-memory
+create table item (id int primary key, k int, code text unique, n int unique); insert into item select i, i % 4, 'c' || i, i * 2 from generate_series(1, 30000) i
+K: alter table item set (distribute_by = k, partitions = 2)
+set work_mem = '64kB'; update item set code = code || 'x', n = n + 1
+update item set n = n - 2
+update item set n = n + 2
+update item set code = case id when 29999 then 'd1' else 'd' || id end
+select sum(n), min(code), count(distinct code) from item

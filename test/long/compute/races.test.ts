@@ -4,6 +4,7 @@ import {
   levels,
   openTrack,
   placements,
+  raceForGlobalValues,
   raceForOrphans,
   raceOfNumbers,
   runAllRaces,
@@ -26,6 +27,8 @@ describe.for(placements)('%s', { timeout: 360_000 + 2000 * rounds }, (placement)
       const track = await openTrack(nodes, { placement, key, action: 'no action' });
       for (const level of levels) await runAllRaces(track, { level, rounds });
       await raceOfNumbers(track, Math.ceil(rounds / 4));
+      if (placement === 'distributed')
+        for (const level of levels) await raceForGlobalValues(track, { level, rounds });
     });
 
     it('has no orphan after cascades', async () => {

@@ -148,8 +148,7 @@ async function raceOfUpserts(track: Track, heat: Heat): Promise<void> {
 /** Each update must find its row, although two sessions keep changing the keys. */
 async function raceOfIncrements(track: Track, heat: Heat): Promise<void> {
   await prepare(track, heat, 3);
-  // As in PostgreSQL, a row that has moved to another partition may give 40001.
-  const failures = new Failures(heat, ...(track.placement === 'distributed' ? ['40001'] : []));
+  const failures = new Failures(heat);
   let [counted, missed] = [0, 0];
   await freely(track, heat, async (session, index) => {
     const column = ['id', track.key][index];
@@ -213,6 +212,36 @@ export async function raceOfNumbers(track: Track, rounds: number): Promise<void>
   const last = await numberOf(track, 'SELECT max(n) FROM parent');
   expect.soft({ last, ...failures.counts }, labelOf('numbers', heat)).toEqual({ last: counted });
   expect.soft(counted).toBeGreaterThan(0);
+}
+
+/** Pairs of sessions store the same value of a global key in different partitions, by UPDATE or in an INSERT of several rows. */
+export async function raceForGlobalValues(track: Track, heat: Heat): Promise<void> {
+  await prepare(track, heat, 0);
+  await track.owner.query(`DROP TABLE IF EXISTS badge;
+    CREATE TABLE badge (id int PRIMARY KEY, tenant int, code int UNIQUE) WITH (distribute_by = tenant, partitions = 2);
+    INSERT INTO badge SELECT -1 - g, 1 + g % 2 * 2 FROM generate_series(0, ${8 * heat.rounds}) g`);
+  // Above READ COMMITTED, a wait locks the gap in which the other one stores its value.
+  const failures = new Failures(heat, '23505', ...(heat.level === 'read committed' ? [] : ['40P01']));
+  let winners = 0;
+  await inStep(track, heat, async (session, index, round) => {
+    const [turn, tenant] = [8 * round + index, 1 + (index % 2) * 2];
+    const code = Math.floor(turn / 2);
+    const rows = await failures.run(
+      session,
+      below(2) === 0
+        ? `UPDATE badge SET code = ${code} WHERE id = ${-1 - turn}`
+        : `INSERT INTO badge VALUES (${2 * turn}, ${4 - tenant}, NULL), (${2 * turn + 1}, ${tenant}, ${code})`,
+    );
+    if (rows !== undefined) winners += 1;
+  });
+  const [stored, different] = [
+    await numberOf(track, 'SELECT count(code) FROM badge'),
+    await numberOf(track, 'SELECT count(DISTINCT code) FROM badge'),
+  ];
+  const wanted = heat.level === 'read committed' ? 4 * heat.rounds : winners;
+  expect
+    .soft({ winners, stored, different, ...failures.counts }, labelOf('global values', heat))
+    .toEqual({ winners: wanted, stored: wanted, different: wanted });
 }
 
 export async function runAllRaces(track: Track, heat: Heat): Promise<void> {

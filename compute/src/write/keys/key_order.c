@@ -4,29 +4,35 @@
 #include "postgres.h"
 
 #include "access/genam.h"
+#include "access/stratnum.h"
 #include "access/table.h"
+#include "catalog/pg_operator.h"
+#include "catalog/pg_type.h"
 #include "lib/ilist.h"
-#include "lib/rbtree.h"
+#include "miscadmin.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/tuplesort.h"
 
 #include "constraints/violation.h"
 #include "constraints/written_keys.h"
 #include "write/keys/key_order.h"
 
-typedef struct Value
-{
-	RBTNode node; /* first, as the tree needs it */
-	KlusterIndexRow *row;
-	bool is_given_up;
-	bool is_taken;
-	bool is_taken_from_below; /* by a row that had a lower one */
-} Value;
+/* What a row does to a value. */
+#define GIVES_UP 1
+#define TAKES_IN_TURN 2	   /* so it must have been given up before */
+#define TAKES_FROM_BELOW 4 /* so no row of the statement may have had it */
+#define DEED_BITS 3
 
 typedef struct Order
 {
 	dlist_node link;
 	const EState *estate;
-	Oid global;
-	RBTree *values;
+	const KlusterWrittenKey *written; /* in any partition */
+	int width;						  /* of the key */
+	TupleTableSlot *entry;			  /* a value, and one number with the turn and the deeds */
+	Tuplesortstate *entries;		  /* NULL: they are checked */
+	int64 turns;
 	MemoryContextCallback forget;
 } Order;
 
@@ -38,74 +44,71 @@ forget(void *order)
 	dlist_delete(&((Order *) order)->link);
 }
 
-static int
-compare(const RBTNode *one, const RBTNode *other, void *check)
-{
-	return kluster_compare_index_rows(check, ((const Value *) one)->row, ((const Value *) other)->row);
-}
-
 static void
-keep_existing(RBTNode *existing, const RBTNode *proposed, void *check)
+begin_sort(Order *order)
 {
+	Relation index = index_open(order->written->key->index, AccessShareLock);
+	Relation table = table_open(index->rd_index->indrelid, NoLock);
+	TupleDesc key = kluster_index_row_type(table, index);
+	TupleDesc entry = CreateTemplateTupleDesc(key->natts + 1);
+	AttrNumber columns[INDEX_MAX_KEYS + 1];
+	Oid operators[INDEX_MAX_KEYS + 1];
+	Oid collations[INDEX_MAX_KEYS + 1] = {InvalidOid};
+	bool nulls_first[INDEX_MAX_KEYS + 1] = {false};
+
+	order->width = key->natts;
+	for (int i = 0; i < key->natts; i++)
+	{
+		columns[i] = (AttrNumber) (i + 1);
+		operators[i] = get_opfamily_member(index->rd_opfamily[i], index->rd_opcintype[i],
+										   index->rd_opcintype[i], BTLessStrategyNumber);
+		collations[i] = index->rd_indcollation[i];
+		TupleDescCopyEntry(entry, columns[i], key, columns[i]);
+	}
+	columns[order->width] = (AttrNumber) entry->natts;
+	operators[order->width] = Int8LessOperator;
+	TupleDescInitEntry(entry, columns[order->width], NULL, INT8OID, -1, 0);
+	order->entry = MakeSingleTupleTableSlot(entry, &TTSOpsMinimalTuple);
+	order->entries = tuplesort_begin_heap(entry, entry->natts, columns, operators, collations, nulls_first,
+										  work_mem, NULL, TUPLESORT_NONE);
+	table_close(table, NoLock);
+	index_close(index, AccessShareLock);
 }
 
-static RBTNode *
-allocate(void *check)
-{
-	return palloc(sizeof(Value));
-}
-
-/* In the memory of the statement. */
 static Order *
 order_of(EState *estate, const KlusterWrittenKey *written)
 {
+	MemoryContext caller;
 	Order *order;
 	dlist_iter at;
 
 	dlist_foreach(at, &running)
 	{
 		order = dlist_container(Order, link, at.cur);
-		if (order->estate == estate && order->global == written->key->global)
+		if (order->estate == estate && order->entries != NULL &&
+			order->written->key->global == written->key->global)
 			return order;
 	}
+	caller = MemoryContextSwitchTo(estate->es_query_cxt);
 	order = palloc(sizeof(Order));
-	*order =
-		(Order){.estate = estate,
-				.global = written->key->global,
-				.values = rbt_create(sizeof(Value), compare, keep_existing, allocate, NULL, written->check),
-				.forget = {forget, order}};
+	*order = (Order){.estate = estate, .written = written, .forget = {forget, order}};
+	begin_sort(order);
 	dlist_push_tail(&running, &order->link);
 	MemoryContextRegisterResetCallback(estate->es_query_cxt, &order->forget);
+	MemoryContextSwitchTo(caller);
 	return order;
 }
 
-/* NULL for no row. */
-static Value *
-value_of(EState *estate, const KlusterWrittenKey *written, const KlusterIndexRow *row)
-{
-	MemoryContext caller;
-	KlusterIndexRow *kept;
-	Order *order;
-	Value *value;
-	bool is_new;
-
-	if (row == NULL)
-		return NULL;
-	caller = MemoryContextSwitchTo(estate->es_query_cxt);
-	order = order_of(estate, written);
-	kept = kluster_copy_index_row(written->check, row);
-	value = (Value *) rbt_insert(order->values, &(Value){.row = kept}.node, &is_new);
-	MemoryContextSwitchTo(caller);
-	return value;
-}
-
 static void
-raise_duplicate(const KlusterWrittenKey *written, const Value *value)
+add_entry(Order *order, const KlusterIndexRow *value, int deeds)
 {
-	Relation index = index_open(written->key->index, AccessShareLock);
+	TupleTableSlot *entry = ExecClearTuple(order->entry);
 
-	kluster_raise_duplicate(table_open(index->rd_index->indrelid, NoLock), index,
-							BuildIndexValueDescription(index, value->row->values, value->row->nulls));
+	memcpy(entry->tts_values, value->values, sizeof(Datum) * order->width);
+	memcpy(entry->tts_isnull, value->nulls, sizeof(bool) * order->width);
+	entry->tts_values[order->width] = Int64GetDatum(order->turns++ << DEED_BITS | deeds);
+	entry->tts_isnull[order->width] = false;
+	tuplesort_puttupleslot(order->entries, ExecStoreVirtualTuple(entry));
 }
 
 static void
@@ -116,27 +119,17 @@ note_change(EState *estate, const KlusterWrittenKey *written, TupleTableSlot *be
 	const KlusterIndexRow *present = kluster_values_in_index(written->check, after);
 	int direction =
 		former == NULL || present == NULL ? -1 : kluster_compare_index_rows(written->check, present, former);
-	Value *value;
+	int deeds = ((orders & KLUSTER_REAL_ORDER) ? TAKES_IN_TURN : 0) |
+				((orders & KLUSTER_ORDER_OF_VALUES) && direction > 0 ? TAKES_FROM_BELOW : 0);
 
-	if (direction == 0)
-		return;
-	if ((value = value_of(estate, written, former)) != NULL)
-	{
-		value->is_given_up = true;
-		if (value->is_taken_from_below || value->is_taken)
-			raise_duplicate(written, value);
-	}
-	if ((value = value_of(estate, written, present)) != NULL)
-	{
-		value->is_taken |= (orders & KLUSTER_REAL_ORDER) != 0;
-		value->is_taken_from_below |= (orders & KLUSTER_ORDER_OF_VALUES) != 0 && direction > 0;
-		if (value->is_taken_from_below && value->is_given_up)
-			raise_duplicate(written, value);
-	}
+	if (direction != 0 && former != NULL)
+		add_entry(order_of(estate, written), former, GIVES_UP);
+	if (direction != 0 && present != NULL && deeds != 0)
+		add_entry(order_of(estate, written), present, deeds);
 }
 
 void
-kluster_check_key_order(EState *estate, const List *keys, TupleTableSlot *before, TupleTableSlot *after,
+kluster_note_key_change(EState *estate, const List *keys, TupleTableSlot *before, TupleTableSlot *after,
 						int orders)
 {
 	const ListCell *cell;
@@ -145,7 +138,69 @@ kluster_check_key_order(EState *estate, const List *keys, TupleTableSlot *before
 	{
 		const KlusterWrittenKey *written = lfirst(cell);
 
-		if (OidIsValid(written->key->global) && !written->key->deferrable)
+		/* The values of an exclusion constraint have no order. */
+		if (OidIsValid(written->key->global) && !written->key->deferrable && !written->key->excludes)
 			note_change(estate, written, before, after, orders);
+	}
+}
+
+static void
+raise_duplicate(const KlusterWrittenKey *written, const KlusterIndexRow *value)
+{
+	Relation index = index_open(written->key->index, AccessShareLock);
+
+	kluster_raise_duplicate(table_open(index->rd_index->indrelid, NoLock), index,
+							BuildIndexValueDescription(index, value->values, value->nulls));
+}
+
+/* `scratch` is the current memory context. */
+static void
+check_entries(const Order *order, MemoryContext scratch)
+{
+	const KlusterIndexRow value = {order->entry->tts_values, order->entry->tts_isnull};
+	const KlusterIndexRow *last = NULL;
+	int earlier = 0;
+
+	tuplesort_performsort(order->entries);
+	while (tuplesort_gettupleslot(order->entries, true, false, order->entry, NULL))
+	{
+		int deeds;
+
+		CHECK_FOR_INTERRUPTS();
+		slot_getallattrs(order->entry);
+		deeds = (int) (DatumGetInt64(value.values[order->width]) & ((1 << DEED_BITS) - 1));
+		if (last == NULL || kluster_compare_index_rows(order->written->check, last, &value) != 0)
+		{
+			MemoryContextReset(scratch);
+			last = kluster_copy_index_row(order->written->check, &value);
+			earlier = 0;
+		}
+		if (((deeds & GIVES_UP) && (earlier & (TAKES_IN_TURN | TAKES_FROM_BELOW))) ||
+			((deeds & TAKES_FROM_BELOW) && (earlier & GIVES_UP)))
+			raise_duplicate(order->written, &value);
+		earlier |= deeds;
+	}
+}
+
+void
+kluster_check_key_order(const EState *estate)
+{
+	dlist_iter at;
+
+	dlist_foreach(at, &running)
+	{
+		Order *order = dlist_container(Order, link, at.cur);
+		MemoryContext scratch;
+		MemoryContext caller;
+
+		if (order->estate != estate || order->entries == NULL)
+			continue;
+		scratch = AllocSetContextCreate(CurrentMemoryContext, "kluster key order", ALLOCSET_SMALL_SIZES);
+		caller = MemoryContextSwitchTo(scratch);
+		check_entries(order, scratch);
+		MemoryContextSwitchTo(caller);
+		MemoryContextDelete(scratch);
+		tuplesort_end(order->entries);
+		order->entries = NULL;
 	}
 }

@@ -16,8 +16,11 @@
 #define KLUSTER_REAL_ORDER 1
 #define KLUSTER_ORDER_OF_VALUES 2
 
-/* Raises the error for a duplicate. `keys`: KlusterWrittenKeys of the table. Needs a memory context for one row. */
-extern void kluster_check_key_order(EState *estate, const List *keys, TupleTableSlot *before,
+/* `keys`: KlusterWrittenKeys of the table. Needs a memory context for one row. */
+extern void kluster_note_key_change(EState *estate, const List *keys, TupleTableSlot *before,
 									TupleTableSlot *after, int orders);
+
+/* At the end of the statement: raises the error for a duplicate. */
+extern void kluster_check_key_order(const EState *estate);
 
 #endif

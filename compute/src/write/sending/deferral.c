@@ -23,6 +23,7 @@ typedef enum Field
 	FIELD_OPERATION,
 	FIELD_NAMES_KEY,
 	FIELD_ROWS,
+	FIELD_REPLAY,
 	FIELD_HINT,
 	FIELD_SQL,
 	FIELD_SINGLES,
@@ -74,6 +75,7 @@ begin(EState *estate)
 	TupleDescInitEntry(fields, FIELD_OPERATION + 1, "operation", INT4OID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_NAMES_KEY + 1, "names_key", BOOLOID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_ROWS + 1, "rows", INT4OID, -1, 0);
+	TupleDescInitEntry(fields, FIELD_REPLAY + 1, "replay", INT4OID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_HINT + 1, "hint", CSTRINGOID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_SQL + 1, "sql", TEXTOID, -1, 0);
 	TupleDescInitEntry(fields, FIELD_SINGLES + 1, "singles", BYTEAOID, -1, 0);
@@ -161,6 +163,7 @@ kluster_defer(EState *estate, const KlusterChange *change)
 	values[FIELD_OPERATION] = Int32GetDatum(change->operation);
 	values[FIELD_NAMES_KEY] = BoolGetDatum(change->names_key);
 	values[FIELD_ROWS] = Int32GetDatum(change->rows);
+	values[FIELD_REPLAY] = Int32GetDatum(change->replay);
 	values[FIELD_HINT] = CStringGetDatum(change->hint);
 	nulls[FIELD_HINT] = change->hint == NULL;
 	values[FIELD_SQL] = PointerGetDatum(sql);
@@ -198,6 +201,7 @@ send_kept(TupleTableSlot *slot, EState *estate)
 		.hint = slot->tts_isnull[FIELD_HINT] ? NULL : DatumGetCString(slot->tts_values[FIELD_HINT]),
 		.names_key = DatumGetBool(slot->tts_values[FIELD_NAMES_KEY]),
 		.rows = DatumGetInt32(slot->tts_values[FIELD_ROWS]),
+		.replay = (KlusterReplay) DatumGetInt32(slot->tts_values[FIELD_REPLAY]),
 	};
 	affected = kluster_change(&change);
 	if (change.names_key && change.rows == 1)

@@ -15,6 +15,7 @@
 #include "constraints/reference_ahead.h"
 #include "read/covered_rows.h"
 #include "read/own_changes.h"
+#include "read/snapshot_rows.h"
 #include "read/statistics/tally.h"
 #include "remote/connection.h"
 #include "remote/connections/failure.h"
@@ -27,6 +28,7 @@
 #include "remote/statements/metadata.h"
 #include "remote/statements/statement.h"
 #include "remote/transactions/isolation.h"
+#include "write/sending/journal.h"
 #include "write/sending/key_reuse.h"
 #include "write/sending/locked_duplicate.h"
 #include "write/sending/snapshot_change.h"
@@ -282,8 +284,8 @@ send_after_count(const KlusterChange *change, KlusterConnection *connection, Riv
 {
 	const char *sql = with_hint(change, change->sql);
 
-	if (change->is_revocable)
-		sql = psprintf("SAVEPOINT revocable; %s", sql);
+	if (change->savepoint != NULL)
+		sql = psprintf("%s; %s", change->savepoint, sql);
 	if (rivals->rows != NULL)
 	{
 		if (send_text(change, connection,
@@ -329,14 +331,20 @@ send_change(const KlusterChange *change, KlusterConnection *connection, Rivals *
 	return is_done;
 }
 
-/* A query after the change would hide its warnings. */
+/*
+ * A query after the change would hide its warnings. That nothing refers to a changed row would not stay true if the change were taken
+ * back.
+ */
 static KlusterChange
-with_rider(const KlusterChange *change)
+whole_request(const KlusterChange *change)
 {
 	KlusterChange whole = *change;
+	bool is_recorded = kluster_record_change(&whole);
 
-	if (change->references != NIL && change->rider == NULL && change->shard != KLUSTER_ALL_SHARDS &&
-		change->conflicts == NULL && !may_be_cut(change->sql))
+	if (change->is_revocable)
+		whole.savepoint = "SAVEPOINT revocable";
+	if (change->references != NIL && change->shard != KLUSTER_ALL_SHARDS && change->conflicts == NULL &&
+		(!is_recorded || change->operation == CMD_INSERT) && !may_be_cut(change->sql))
 		whole.rider = kluster_begin_rider(change->references, change->shard);
 	return whole;
 }
@@ -355,6 +363,7 @@ execute_singly(const KlusterChange *change, uint32 shard)
 
 	table_close(relation, NoLock);
 	one.hint = NULL;
+	one.savepoint = NULL;
 	one.rider = NULL;
 	one.rows = 1;
 	one.singles = NIL;
@@ -477,13 +486,25 @@ change_all(const KlusterChange *change)
 	return affected;
 }
 
+static uint64
+change_now(const KlusterChange *whole)
+{
+	return kluster_changes_snapshot(whole) ? kluster_change_snapshot(whole, change_all) : change_all(whole);
+}
+
 uint64
 kluster_change(const KlusterChange *change)
 {
-	KlusterChange whole = with_rider(change);
+	KlusterChange whole = whole_request(change);
 
-	return kluster_changes_snapshot(change) ? kluster_change_snapshot(&whole, change_all)
-											: change_all(&whole);
+	return change_now(&whole);
+}
+
+void
+kluster_replay_change(const KlusterChange *change)
+{
+	if (change_one(change, change->shard) != change->rows)
+		kluster_raise_concurrent_update();
 }
 
 void
@@ -507,6 +528,7 @@ kluster_change_unless_locked(const KlusterChange *change, const char *attempt, u
 	KlusterConnection *connection = connection_for(change, change->shard, KLUSTER_WRITE);
 	bool is_done = kluster_execute_as(connection, attempt, change->sql, affected, is_locked);
 
+	kluster_end_journal();
 	kluster_blame(connection, NULL);
 	if (is_done && *affected > 0)
 	{
@@ -523,7 +545,7 @@ change_rows_later(const KlusterChange *change)
 	if (change->singles != NIL || change->shard == KLUSTER_ALL_SHARDS || kluster_changes_snapshot(change) ||
 		may_be_cut(change->sql))
 	{
-		(void) kluster_change(change);
+		(void) change_now(change);
 		return;
 	}
 	note(change, change->rows);
@@ -560,10 +582,11 @@ insert_later(const KlusterChange *change)
 void
 kluster_change_later(const KlusterChange *change)
 {
-	KlusterChange whole = with_rider(change);
+	KlusterChange whole = whole_request(change);
 
-	if (whole.rider != NULL || (change->operation == CMD_INSERT && kluster_may_reuse_keys(change)))
-		(void) kluster_change(&whole);
+	if (whole.savepoint != NULL || whole.rider != NULL ||
+		(change->operation == CMD_INSERT && kluster_may_reuse_keys(change)))
+		(void) change_now(&whole);
 	else if (change->operation == CMD_INSERT)
 		insert_later(change);
 	else

@@ -38,6 +38,14 @@ typedef struct KlusterSingle
 	HeapTuple row; /* the new one, for errors; NULL for a DELETE */
 } KlusterSingle;
 
+/* For journal.h. */
+typedef enum KlusterReplay
+{
+	KLUSTER_NO_REPLAY,
+	KLUSTER_ALLOWS_REPLAY, /* sent again, it does the same or fails: its rows are new or locked */
+	KLUSTER_NEEDS_REPLAY   /* ... and it has new values of a global key */
+} KlusterReplay;
+
 /* A statement that changes data. */
 typedef struct KlusterChange
 {
@@ -70,7 +78,11 @@ typedef struct KlusterChange
 
 	/* The logs of its table, if the shard has all their changes after this one. Their checks may then go with it. */
 	const List *references;
-	struct KlusterRider *rider; /* only for targets.c */
+	KlusterReplay replay;
+
+	/* Only for targets.c: what goes before and after it in its request; NULL: nothing. */
+	const char *savepoint;
+	struct KlusterRider *rider;
 } KlusterChange;
 
 /*
@@ -88,6 +100,9 @@ extern uint64 kluster_change(const KlusterChange *change);
 
 /* Undoes the last change on the shard, which was revocable. Those who wait for its new rows go on. */
 extern void kluster_take_back_change(uint32 shard);
+
+/* Sends a change of kluster_take_back_journal() again. */
+extern void kluster_replay_change(const KlusterChange *change);
 
 /* Like kluster_change(), but sends a text that fails instead of waiting for a lock: by NOWAIT, or by an overflow. Then nothing is changed, and it returns false. */
 extern bool kluster_change_unless_locked(const KlusterChange *change, const char *attempt, uint64 *affected);
