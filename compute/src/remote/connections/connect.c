@@ -227,6 +227,7 @@ kluster_connect(KlusterConnection *connection, TimestampTz until)
 	MYSQL *connected = NULL;
 	int wishes;
 	sigset_t signals;
+	char *certificates;
 
 	KLUSTER_ASSERT(connection->mysql == NULL);
 	connection->mysql = mysql_init(NULL);
@@ -236,18 +237,22 @@ kluster_connect(KlusterConnection *connection, TimestampTz until)
 	mysql_options(connection->mysql, MYSQL_OPT_CONNECT_TIMEOUT, &seconds);
 	mysql_options(connection->mysql, MYSQL_SET_CHARSET_NAME, "utf8mb4");
 	kluster_protect(connection->mysql, connection->host);
+	certificates = kluster_hide_system_certificates();
 	hold_routine_signals(&signals);
 	wishes = mysql_real_connect_start(&connected, connection->mysql, connection->host, connection->user,
 									  connection->password, NULL, connection->port, NULL,
 									  CLIENT_FOUND_ROWS | CLIENT_MULTI_STATEMENTS);
 	sigprocmask(SIG_SETMASK, &signals, NULL);
+	kluster_show_system_certificates(certificates);
 	while (wishes != 0)
 	{
 		int happened = kluster_wait(connection, wishes, until);
 
+		certificates = kluster_hide_system_certificates();
 		hold_routine_signals(&signals);
 		wishes = mysql_real_connect_cont(&connected, connection->mysql, happened);
 		sigprocmask(SIG_SETMASK, &signals, NULL);
+		kluster_show_system_certificates(certificates);
 		/* The client library ignores the timeout of an encrypted connection. */
 		if (happened == MYSQL_WAIT_TIMEOUT && wishes != 0)
 		{

@@ -3,11 +3,11 @@
  */
 #include "postgres.h"
 
-#include "postmaster/bgworker.h"
-
 #include "base/settings.h"
 #include "remote/connections/tls.h"
 #include "topology/topology.h"
+
+#define SYSTEM_CERTIFICATES "SSL_CERT_FILE"
 
 void
 kluster_protect(MYSQL *mysql, const char *host)
@@ -21,10 +21,26 @@ kluster_protect(MYSQL *mysql, const char *host)
 	mysql_options(mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verified);
 	if (verified)
 		mysql_options(mysql, MYSQL_OPT_SSL_CA, kluster_authority_file);
-	/*
-	 * Otherwise OpenSSL would read all certificates of the system, which takes 30 ms and verifies nothing. Writers wait meanwhile for a
-	 * worker that applies DDL. Sessions may need these certificates for other connections.
-	 */
-	else if (encrypted && MyBgworkerEntry != NULL)
-		setenv("SSL_CERT_FILE", "/dev/null", true);
+}
+
+char *
+kluster_hide_system_certificates(void)
+{
+	char *file = getenv(SYSTEM_CERTIFICATES);
+
+	file = file == NULL ? NULL : pstrdup(file);
+	setenv(SYSTEM_CERTIFICATES, "/dev/null", true);
+	return file;
+}
+
+void
+kluster_show_system_certificates(char *file)
+{
+	if (file == NULL)
+	{
+		unsetenv(SYSTEM_CERTIFICATES);
+		return;
+	}
+	setenv(SYSTEM_CERTIFICATES, file, true);
+	pfree(file);
 }

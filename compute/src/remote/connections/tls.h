@@ -14,4 +14,11 @@
  */
 extern void kluster_protect(MYSQL *mysql, const char *host);
 
+/*
+ * Without an authority, OpenSSL would read all certificates of the system for each connection, which takes 30 ms and verifies nothing. Other
+ * extensions may need them, so they are hidden only during a step of the client library. The second function gets the result of the first.
+ */
+extern char *kluster_hide_system_certificates(void);
+extern void kluster_show_system_certificates(char *file);
+
 #endif
