@@ -24,6 +24,9 @@
 #define DIGEST "BIT_XOR(CAST(CONV(LEFT(SHA2(JSON_ARRAY(%s), 256), 15), 16, 10) AS UNSIGNED))"
 #define ROW_VERSIONS "SECONDARY_ENGINE_ATTRIBUTE ->> '$.row_versions'"
 
+/* A comment changes only the dictionary, but MySQL would refuse the first method that a script tries. */
+#define MARK_METHOD ", ALGORITHM = DEFAULT"
+
 /* What the digest covers. It leaves out the order and the defaults, which an undo does not restore. */
 static const struct
 {
@@ -230,9 +233,9 @@ plan_turn(Turn *turn)
 	int versions = atoi(turn->facts[lengthof(parts)]);
 	KlusterWork work = {.shard = shard, .database = place->database, .table = place->table, .mark = mark};
 
-	work.sql = psprintf("%s COMMENT '%s'%s; SELECT 1 FROM DUAL WHERE %s <> '%s'; %s %s", alter, mark,
-						step->changes_row ? row_versions_clause(versions + 1, shard) : "", digest, before,
-						alter, step->now);
+	work.sql = psprintf("%s COMMENT '%s'%s" MARK_METHOD "; SELECT 1 FROM DUAL WHERE %s <> '%s'; %s %s", alter,
+						mark, step->changes_row ? row_versions_clause(versions + 1, shard) : "", digest,
+						before, alter, step->now);
 	if (step->then != NULL)
 		work.sql = psprintf("%s; %s %s", work.sql, alter, step->then);
 	if (turn->table->skips_foreign_keys)

@@ -91,8 +91,8 @@ kluster_close_gate(KlusterGate *gate, bool is_busy)
 	kluster_make_ready(gate->connection);
 	initStringInfo(&sql);
 	appendStringInfo(&sql,
-					 "SET SESSION wait_timeout = %d, transaction_isolation = 'REPEATABLE-READ';"
-					 " DO IF(%s, GET_LOCK(%s, %d), 0); START TRANSACTION; SELECT 1 FROM ",
+					 "SET SESSION wait_timeout = %d, transaction_isolation = 'REPEATABLE-READ',"
+					 " @turn = IF(%s, GET_LOCK(%s, %d), 0); START TRANSACTION; SELECT 1 FROM ",
 					 SILENT_SECONDS, is_busy ? "TRUE" : IS_TIME_FOR_TURNS, turn_name(), TURN_SECONDS);
 	kluster_append_commit_log(&sql);
 	appendStringInfo(&sql, " FORCE INDEX (PRIMARY) WHERE id >= " INT64_FORMAT " FOR SHARE", PG_INT64_MAX);
@@ -145,8 +145,8 @@ kluster_open_gate(KlusterGate *gate)
 {
 	KlusterConnection *connection = gate->connection;
 	bool in_time = !TimestampDifferenceExceeds(gate->closed_at, GetCurrentTimestamp(), LONGEST_MILLISECONDS);
-	char *sql =
-		psprintf("COMMIT; DO RELEASE_LOCK(%s); SET SESSION wait_timeout = %d", turn_name(), IDLE_SECONDS);
+	char *sql = psprintf("COMMIT; SET @turn = RELEASE_LOCK(%s), SESSION wait_timeout = %d", turn_name(),
+						 IDLE_SECONDS);
 
 	if (!kluster_try_execute(connection, sql, 0))
 	{

@@ -90,11 +90,16 @@ has_transaction(List *transactions, const char *name)
 	return false;
 }
 
+/* The preamble alone takes the snapshot. */
 static char *
-snapshot_text(KlusterConnection *connection)
+with_snapshot(KlusterConnection *connection, const char *before)
 {
+	char *text;
+
 	kluster_activate_with_snapshot(connection);
-	return kluster_with_preamble(connection, "DO 0", 1);
+	text = psprintf("%s; %s", before, kluster_with_preamble(connection, "", 1));
+	text[strlen(text) - strlen("; ")] = '\0';
+	return text;
 }
 
 /*
@@ -114,7 +119,7 @@ prepared_on(Taking *taking, List *among, bool then_begins)
 	foreach(cell, taking->connections)
 	{
 		KlusterConnection *connection = lfirst(cell);
-		const char *sql = then_begins ? psprintf("XA RECOVER; %s", snapshot_text(connection)) : "XA RECOVER";
+		const char *sql = then_begins ? with_snapshot(connection, "XA RECOVER") : "XA RECOVER";
 
 		turn_to(taking, connection->key.shard);
 		results = lappend(results, kluster_query_start(connection, sql, 1));
