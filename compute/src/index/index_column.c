@@ -15,7 +15,6 @@
 #include "catalog/pg_attribute.h"
 #include "catalog/pg_type.h"
 #include "commands/defrem.h"
-#include "foreign/foreign.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/inval.h"
@@ -23,6 +22,7 @@
 #include "utils/syscache.h"
 
 #include "base/assertion.h"
+#include "base/stored_option.h"
 #include "index/index_column.h"
 #include "index/index_release.h"
 
@@ -40,9 +40,7 @@ static const char *const beginnings[KLUSTER_INDEX_KINDS] = {
 static char *
 option_of(Oid index)
 {
-	List *options = GetForeignColumnOptions(index, 1);
-
-	return options == NIL ? NULL : defGetString(linitial(options));
+	return kluster_stored_column_option(index, 1, OPTION);
 }
 
 bool

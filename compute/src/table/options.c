@@ -26,7 +26,9 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "base/catalog_cache.h"
 #include "base/compat.h"
+#include "base/stored_option.h"
 #include "table/keys/overflow.h"
 #include "table/options.h"
 #include "table/table_shape.h"
@@ -46,6 +48,18 @@ static const Option options[] = {
 	{"refuses", ForeignServerRelationId},	  {"pass", ForeignServerRelationId},
 	{"reason", ForeignServerRelationId},	  {"hint", ForeignServerRelationId},
 };
+
+typedef struct Cached
+{
+	Oid relation;
+	const void *value;
+} Cached;
+
+static void
+remember(KlusterCatalogCache *cache, Oid relation, const void *value)
+{
+	((Cached *) kluster_add_cached(cache, &relation))->value = value;
+}
 
 static void
 check_known(const DefElem *element, Oid catalog)
@@ -167,8 +181,8 @@ has_primary_key(Oid relid)
 	return has;
 }
 
-KlusterTable *
-kluster_table(Oid relation)
+static KlusterTable *
+read_table(Oid relation)
 {
 	ForeignTable *foreign = GetForeignTable(relation);
 	KlusterTable *table = palloc0(sizeof(KlusterTable));
@@ -197,10 +211,36 @@ kluster_table(Oid relation)
 	return table;
 }
 
+static KlusterTable *
+copy_table(const KlusterTable *table, MemoryContext context)
+{
+	KlusterTable *copy = MemoryContextAlloc(context, sizeof(KlusterTable));
+
+	*copy = *table;
+	copy->database = MemoryContextStrdup(context, table->database);
+	copy->table = MemoryContextStrdup(context, table->table);
+	copy->row_column = table->row_column == NULL ? NULL : MemoryContextStrdup(context, table->row_column);
+	return copy;
+}
+
+KlusterTable *
+kluster_table(Oid relation)
+{
+	static KlusterCatalogCache cache = {"options of tables", sizeof(Oid), sizeof(Cached)};
+	const Cached *cached = kluster_find_cached(&cache, &relation);
+	KlusterTable *table;
+
+	if (cached != NULL)
+		return copy_table(cached->value, CurrentMemoryContext);
+	table = read_table(relation);
+	remember(&cache, relation, copy_table(table, cache.context));
+	return table;
+}
+
 char *
 kluster_column_option(Oid relation, AttrNumber attribute, const char *name)
 {
-	return option_text(GetForeignColumnOptions(relation, attribute), name);
+	return kluster_stored_column_option(relation, attribute, name);
 }
 
 static ArrayBuildState *
@@ -288,8 +328,8 @@ is_key(Oid relation, AttrNumber attribute)
 	return false;
 }
 
-Bitmapset *
-kluster_key_columns(Oid relation)
+static Bitmapset *
+read_key_columns(Oid relation)
 {
 	Relation opened = relation_open(relation, NoLock);
 	TupleDesc columns = RelationGetDescr(opened);
@@ -299,5 +339,22 @@ kluster_key_columns(Oid relation)
 		if (!TupleDescAttr(columns, i)->attisdropped && is_key(relation, TupleDescAttr(columns, i)->attnum))
 			keys = bms_add_member(keys, TupleDescAttr(columns, i)->attnum);
 	relation_close(opened, NoLock);
+	return keys;
+}
+
+Bitmapset *
+kluster_key_columns(Oid relation)
+{
+	static KlusterCatalogCache cache = {"key columns", sizeof(Oid), sizeof(Cached)};
+	const Cached *cached = kluster_find_cached(&cache, &relation);
+	Bitmapset *keys;
+	MemoryContext caller;
+
+	if (cached != NULL)
+		return bms_copy(cached->value);
+	keys = read_key_columns(relation);
+	caller = MemoryContextSwitchTo(cache.context);
+	remember(&cache, relation, bms_copy(keys));
+	MemoryContextSwitchTo(caller);
 	return keys;
 }

@@ -22,6 +22,7 @@
 #include "utils/syscache.h"
 
 #include "base/compat.h"
+#include "base/stored_option.h"
 #include "table/keys/overflow.h"
 #include "table/keys/shape_key.h"
 #include "table/layer.h"
@@ -59,21 +60,6 @@ kluster_is_sharded(Oid relid)
 	return server == get_foreign_server_oid(KLUSTER_SERVER, true);
 }
 
-static const char *
-table_option(Oid relid, const char *name)
-{
-	ListCell *cell;
-
-	foreach(cell, GetForeignTable(relid)->options)
-	{
-		DefElem *option = lfirst_node(DefElem, cell);
-
-		if (strcmp(option->defname, name) == 0)
-			return defGetString(option);
-	}
-	return NULL;
-}
-
 bool
 kluster_is_managed(Oid relid)
 {
@@ -81,14 +67,15 @@ kluster_is_managed(Oid relid)
 
 	if (!kluster_is_sharded(relid))
 		return false;
-	managed = table_option(relid, "managed");
+	managed = kluster_stored_table_option(relid, "managed");
 	return managed != NULL && strcmp(managed, "true") == 0;
 }
 
 bool
 kluster_names_its_place(Oid relid)
 {
-	return table_option(relid, "remote_database") != NULL || table_option(relid, "remote_table") != NULL;
+	return kluster_stored_table_option(relid, "remote_database") != NULL ||
+		   kluster_stored_table_option(relid, "remote_table") != NULL;
 }
 
 List *
@@ -153,10 +140,10 @@ KlusterTableShape *
 kluster_read_place(Oid relid)
 {
 	KlusterTableShape *shape = palloc0(sizeof(KlusterTableShape));
-	const char *shard = table_option(relid, "shard");
-	const char *database = table_option(relid, "remote_database");
-	const char *table = table_option(relid, "remote_table");
-	const char *stamps = table_option(relid, KLUSTER_STAMPS);
+	const char *shard = kluster_stored_table_option(relid, "shard");
+	const char *database = kluster_stored_table_option(relid, "remote_database");
+	const char *table = kluster_stored_table_option(relid, "remote_table");
+	const char *stamps = kluster_stored_table_option(relid, KLUSTER_STAMPS);
 
 	shape->relid = relid;
 	shape->label = get_rel_name(relid);

@@ -104,12 +104,13 @@ kluster_describe_unique_indexes(PlannerInfo *root, Oid relid, RelOptInfo *rel)
 
 /* With the offset of pull_varattnos(). Those of joins and of the order are among the targets. */
 static Bitmapset *
-used_columns(const RelOptInfo *rel)
+used_columns(const RelOptInfo *rel, bool with_targets)
 {
 	Bitmapset *used = NULL;
 	ListCell *cell;
 
-	pull_varattnos((Node *) rel->reltarget->exprs, rel->relid, &used);
+	if (with_targets)
+		pull_varattnos((Node *) rel->reltarget->exprs, rel->relid, &used);
 	foreach(cell, rel->baserestrictinfo)
 		pull_varattnos((Node *) lfirst_node(RestrictInfo, cell)->clause, rel->relid, &used);
 	return used;
@@ -268,7 +269,9 @@ kluster_describe_indexes(PlannerInfo *root, Oid relid, RelOptInfo *rel)
 {
 	Relation table = table_open(relid, NoLock);
 	bool is_managed = kluster_is_managed(relid);
-	Bitmapset *used = used_columns(rel);
+	Bitmapset *used = used_columns(rel, true);
+	Bitmapset *searched =
+		used_columns(rel, root->query_pathkeys != NIL || rel->joininfo != NIL || rel->has_eclass_joins);
 	List *indexes = is_managed ? NIL : declared_key(table, rel);
 	ListCell *cell;
 
@@ -284,7 +287,8 @@ kluster_describe_indexes(PlannerInfo *root, Oid relid, RelOptInfo *rel)
 	}
 	check_index_predicates(root, rel);
 	foreach(cell, is_managed ? rel->indexlist : NIL)
-		indexes = list_concat(indexes, indexes_at_shard(table, lfirst(cell)));
+		if (is_relevant(lfirst(cell), searched))
+			indexes = list_concat(indexes, indexes_at_shard(table, lfirst(cell)));
 	link_primary(indexes);
 	table_close(table, NoLock);
 	return indexes;
