@@ -5,11 +5,11 @@
 
 #include "read/locking/locker.h"
 #include "read/locking/stamps.h"
-#include "read/partitions/together.h"
 #include "read/row_digest.h"
 #include "remote/connection.h"
 #include "remote/connections/level.h"
 #include "remote/statements/result.h"
+#include "remote/statements/together.h"
 #include "remote/transactions/isolation.h"
 #include "remote/transactions/snapshot.h"
 #include "table/table_shape.h"

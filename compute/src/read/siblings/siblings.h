@@ -1,7 +1,7 @@
 /*
  * siblings.h: the scans of partitions below one Append or MergeAppend, which start at the same time.
  *
- * If all have little work, they share a request for each shard (partitions/together.h). Otherwise they take turns: below an Append as async.c lets them, and below
+ * If all have little work, they share a request for each shard (remote/statements/together.h). Otherwise they take turns: below an Append as async.c lets them, and below
  * a MergeAppend in rounds over all shards. PostgreSQL would wait for the first row of each, before it starts the next one.
  */
 #ifndef KLUSTER_SIBLINGS_H

@@ -13,7 +13,6 @@
 #include "utils/rel.h"
 
 #include "read/deparse.h"
-#include "read/partitions/together.h"
 #include "read/statistics/estimate.h"
 #include "read/statistics/queries.h"
 #include "read/statistics/ranges.h"
@@ -21,6 +20,7 @@
 #include "remote/connection.h"
 #include "remote/connections/level.h"
 #include "remote/connections/settle.h"
+#include "remote/statements/together.h"
 #include "table/keys/overflow.h"
 #include "table/mirrors.h"
 #include "types/value.h"

@@ -177,8 +177,8 @@ kluster_advance_to_rows(KlusterConnection *connection, KlusterOutcome *outcome, 
 	}
 }
 
-static uint64
-truths_in(MYSQL_ROW row, unsigned int columns)
+uint64
+kluster_truths_in(MYSQL_ROW row, unsigned int columns)
 {
 	uint64 truths = 0;
 
@@ -202,7 +202,7 @@ kluster_skip_reply(KlusterConnection *connection, TimestampTz until)
 			if (outcome.row == NULL)
 				kluster_release_rows(connection);
 			else
-				connection->truths = truths_in(outcome.row, mysql_num_fields(connection->rows));
+				connection->truths = kluster_truths_in(outcome.row, mysql_num_fields(connection->rows));
 		}
 		if (mysql_errno(connection->mysql) != 0 || !mysql_more_results(connection->mysql))
 		{

@@ -76,4 +76,7 @@ extern bool kluster_skip_reply(KlusterConnection *connection, TimestampTz until)
 /* Separates the connection from its rows, and from the result that reads them. */
 extern void kluster_release_rows(KlusterConnection *connection);
 
+/* A bit for each of the first KLUSTER_MOST_TRUTHS fields. */
+extern uint64 kluster_truths_in(MYSQL_ROW row, unsigned int columns);
+
 #endif

@@ -41,6 +41,8 @@ struct KlusterResult
 	int columns;
 	bool started; /* the server answered: columns are known */
 	bool ended;
+	bool is_question;
+	bool is_refused;
 	bool is_series; /* the rows of all its statements count, not only those of the first */
 	bool busy;		/* its rows are being read: an error meanwhile means that the others are lost */
 	int level;		/* nesting level of the subtransaction that reads them */
@@ -128,7 +130,7 @@ new_result(KlusterConnection *connection)
 }
 
 KlusterResult *
-kluster_start_result(KlusterConnection *connection, const char *sql, int level)
+kluster_start_result(KlusterConnection *connection, const char *sql, int level, bool is_question)
 {
 	KlusterResult *result = new_result(connection);
 
@@ -136,6 +138,7 @@ kluster_start_result(KlusterConnection *connection, const char *sql, int level)
 	result->first = kluster_serves_client(connection) && !connection->begun;
 	result->sql = MemoryContextStrdup(result->context, sql);
 	result->level = level;
+	result->is_question = is_question;
 	send_query(result);
 	/*
 	 * A rollback to an earlier savepoint is possible only when no rows are being received, so they are stored
@@ -146,6 +149,24 @@ kluster_start_result(KlusterConnection *connection, const char *sql, int level)
 	return result;
 }
 
+/* After an error, which can come before or after the columns. */
+static bool
+ends_as_refused(KlusterResult *result)
+{
+	if (!result->is_question || kluster_error_code(result->connection) != KLUSTER_ER_LOCK_NOWAIT)
+		return false;
+	result->started = result->ended = result->is_refused = true;
+	kluster_release_rows(result->connection);
+	result->connection->in_reply = false;
+	return true;
+}
+
+bool
+kluster_is_refused(const KlusterResult *result)
+{
+	return result->is_refused;
+}
+
 /* Reads the columns when the answer has arrived. Returns false if the statement had to be sent again. */
 static bool
 begin_rows(KlusterResult *result, KlusterOutcome *outcome)
@@ -154,6 +175,8 @@ begin_rows(KlusterResult *result, KlusterOutcome *outcome)
 
 	if (!kluster_advance_to_rows(connection, outcome, 0))
 	{
+		if (ends_as_refused(result))
+			return true;
 		if (!kluster_prepare_repetition(connection, result->first, &result->since))
 			kluster_fail(connection, result->sql);
 		send_query(result);
@@ -258,11 +281,11 @@ fetch_stored(KlusterResult *result, char ***values, unsigned long **lengths)
 	return KLUSTER_ROW;
 }
 
-/* After a failure of a replica, the statement can be sent again even if it has delivered rows. */
+/* Once the columns have come: can the statement be sent again? After a failure of a replica it can even if it has delivered rows. */
 static bool
-leaves_replica(KlusterResult *result)
+can_repeat(KlusterResult *result)
 {
-	return result->connection->replica != 0 &&
+	return (result->connection->replica != 0 || (result->is_question && result->first)) &&
 		   kluster_prepare_repetition(result->connection, true, &result->since);
 }
 
@@ -288,7 +311,7 @@ read_row(KlusterResult *result, bool wait, char ***values, unsigned long **lengt
 		return KLUSTER_END;
 	if ((result->started || connection->mysql != NULL) && connection->stream != result)
 	{
-		if (connection->mysql != NULL || !leaves_replica(result))
+		if (connection->mysql != NULL || !can_repeat(result))
 			kluster_lost(connection);
 		return read_again(result, wait, values, lengths);
 	}
@@ -303,7 +326,7 @@ read_row(KlusterResult *result, bool wait, char ***values, unsigned long **lengt
 	{
 		if (connection->mysql != NULL)
 			return KLUSTER_LATER;
-		if (!leaves_replica(result))
+		if (!can_repeat(result))
 			kluster_lost(connection);
 		return read_again(result, wait, values, lengths);
 	}
@@ -311,7 +334,14 @@ read_row(KlusterResult *result, bool wait, char ***values, unsigned long **lengt
 	{
 		if (mysql_errno(connection->mysql) != 0)
 		{
-			if (!leaves_replica(result))
+			if (ends_as_refused(result))
+				return KLUSTER_END;
+			if (result->is_question)
+			{
+				kluster_release_rows(connection);
+				connection->in_reply = false;
+			}
+			if (!can_repeat(result))
 				kluster_fail(connection, result->sql);
 			return read_again(result, wait, values, lengths);
 		}

@@ -7,7 +7,11 @@
 #include "remote/connections/state.h"
 
 /* Like kluster_query_start(), for a connection that is free. */
-extern KlusterResult *kluster_start_result(KlusterConnection *connection, const char *sql, int level);
+extern KlusterResult *
+kluster_start_result(KlusterConnection *connection, const char *sql, int level, bool is_question);
+
+/* A question has one row, which comes again if a failover interrupts it. It ends without an error if NOWAIT meets a lock. Has it? */
+extern bool kluster_is_refused(const KlusterResult *result);
 
 /*
  * For a query whose last field numbers its parts from 0, in ascending order. Its rows are then read only through the results of the next

@@ -114,48 +114,6 @@ kluster_execute_and_ask(KlusterConnection *connection, const char *sql, const ch
 	return true;
 }
 
-static void
-send_question(const KlusterQuestion *question)
-{
-	kluster_send(question->connection, with_preamble(question->connection, question->query, question->query),
-				 0);
-}
-
-static void
-receive_answer(KlusterQuestion *question)
-{
-	KlusterConnection *connection = question->connection;
-	TimestampTz since = 0;
-
-	while (!kluster_receive(connection, 0))
-	{
-		question->is_refused = kluster_is_lock_refused(connection);
-		if (question->is_refused)
-			return;
-		if (!kluster_prepare_repetition(connection, question->is_first, &since))
-			kluster_fail(connection, question->query);
-		send_question(question);
-	}
-	question->truths = connection->truths;
-}
-
-void
-kluster_ask_together(const List *questions)
-{
-	const ListCell *cell;
-
-	foreach(cell, questions)
-	{
-		KlusterQuestion *question = lfirst(cell);
-
-		make_free(question->connection);
-		question->is_first = !question->connection->begun;
-		send_question(question);
-	}
-	foreach(cell, questions)
-		receive_answer(lfirst(cell));
-}
-
 void
 kluster_execute(KlusterConnection *connection, const char *sql, uint64 *affected)
 {
@@ -228,10 +186,16 @@ kluster_await(KlusterConnection *connection)
 }
 
 KlusterResult *
-kluster_query_start(KlusterConnection *connection, const char *sql, int level)
+kluster_query_start_as(KlusterConnection *connection, const char *sql, int level, bool is_question)
 {
 	make_free(connection);
-	return kluster_start_result(connection, sql, level);
+	return kluster_start_result(connection, sql, level, is_question);
+}
+
+KlusterResult *
+kluster_query_start(KlusterConnection *connection, const char *sql, int level)
+{
+	return kluster_query_start_as(connection, sql, level, false);
 }
 
 KlusterResult *

@@ -27,17 +27,20 @@ extern bool
 kluster_execute_and_ask(KlusterConnection *connection, const char *sql, const char *effect, const char *query,
 						uint64 *affected, bool (*is_expected)(KlusterConnection *));
 
+/* Like kluster_query_start(). `is_question`: see kluster_is_refused(). */
+extern KlusterResult *
+kluster_query_start_as(KlusterConnection *connection, const char *sql, int level, bool is_question);
+
 /* A query for one row of truth values. */
 typedef struct KlusterQuestion
 {
 	KlusterConnection *connection;
 	const char *query;
-	bool is_first;	 /* so it can be sent again */
 	bool is_refused; /* NOWAIT has met a lock, so there is no answer */
 	uint64 truths;
 } KlusterQuestion;
 
-/* Sends all KlusterQuestions, each on another connection, and then reads their answers. */
+/* together.c: sends all KlusterQuestions, and then reads their answers. */
 extern void kluster_ask_together(const List *questions);
 
 #endif

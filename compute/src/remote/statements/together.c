@@ -1,5 +1,5 @@
 /*
- * together.c: writes the union for each shard.
+ * together.c: sends queries to all shards at once, as unions where it can.
  */
 #include "postgres.h"
 
@@ -8,9 +8,12 @@
 #include "utils/memutils.h"
 
 #include "base/quote.h"
-#include "read/partitions/together.h"
+#include "remote/connections/level.h"
+#include "remote/connections/wire.h"
 #include "remote/statements/meter.h"
 #include "remote/statements/result.h"
+#include "remote/statements/statement.h"
+#include "remote/statements/together.h"
 
 /* MySQL keeps only some hundred tables open for a session. */
 #define MOST_QUERIES 64
@@ -121,7 +124,7 @@ send_request(const List *queries, MemoryContext lasting, int level)
 	const ListCell *cell;
 
 	kluster_charge(first->connection, first->meter);
-	whole = kluster_query_start(first->connection, sql, level);
+	whole = kluster_query_start_as(first->connection, sql, level, first->is_question);
 	if (!is_alone)
 		kluster_divide_result(whole, list_length(queries));
 	foreach(cell, queries)
@@ -166,4 +169,41 @@ kluster_start_together(const List *queries, int level)
 	}
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(scratch);
+}
+
+static void
+take_answer(KlusterQuestion *question, KlusterResult *result)
+{
+	char **row;
+	unsigned long *lengths;
+
+	question->truths = 0;
+	while (kluster_fetch(result, &row, &lengths))
+		question->truths = kluster_truths_in(row, kluster_columns(result));
+	question->is_refused = kluster_is_refused(result);
+	kluster_close(result);
+}
+
+void
+kluster_ask_together(const List *questions)
+{
+	List *queries = NIL;
+	const ListCell *cell;
+	const ListCell *sent;
+
+	foreach(cell, questions)
+	{
+		const KlusterQuestion *question = lfirst(cell);
+		KlusterPartQuery *query = palloc(sizeof(KlusterPartQuery));
+
+		*query = (KlusterPartQuery){.connection = question->connection,
+									.sql = question->query,
+									.is_question = true,
+									.context = CurrentMemoryContext};
+		queries = lappend(queries, query);
+	}
+	kluster_start_together(queries, kluster_writing_level());
+	forboth(cell, questions, sent, queries)
+		take_answer(lfirst(cell), ((KlusterPartQuery *) lfirst(sent))->result);
+	list_free_deep(queries);
 }

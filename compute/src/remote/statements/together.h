@@ -15,11 +15,11 @@
 typedef struct KlusterPartQuery
 {
 	KlusterConnection *connection;
-	const char
-		*sql; /* a SELECT without locks, or ranges (route_text.h), of which each then has the whole limit */
+	const char *sql; /* a SELECT, or ranges (route_text.h), of which each then has the whole limit */
 
 	/* A union converts the fields of its parts to common types. So only queries with the same number go together; 0: with none. */
 	uint64 types;
+	bool is_question; /* see kluster_is_refused(); only without `types` */
 
 	struct KlusterMeter *meter; /* the first one of a request gets all its work; may be NULL */
 	MemoryContext context;		/* for the result */
