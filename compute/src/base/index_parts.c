@@ -4,8 +4,10 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "access/sysattr.h"
 #include "catalog/pg_index.h"
 #include "utils/rel.h"
+#include "utils/syscache.h"
 
 #include "base/elevation.h"
 #include "base/index_parts.h"
@@ -34,4 +36,23 @@ List *
 kluster_index_predicate(Relation index)
 {
 	return read_as_owner(index, Anum_pg_index_indpred, RelationGetIndexPredicate);
+}
+
+bool
+kluster_is_unconcerned_index(Oid index, const Bitmapset *columns)
+{
+	HeapTuple row = SearchSysCache1(INDEXRELID, ObjectIdGetDatum(index));
+	Form_pg_index form;
+	bool is;
+
+	if (!HeapTupleIsValid(row))
+		return false;
+	form = (Form_pg_index) GETSTRUCT(row);
+	is = !form->indisunique && !form->indisexclusion && form->indimmediate &&
+		 heap_attisnull(row, Anum_pg_index_indpred, NULL);
+	for (int i = 0; is && i < form->indnkeyatts; i++)
+		is = form->indkey.values[i] != 0 &&
+			 !bms_is_member(form->indkey.values[i] - FirstLowInvalidHeapAttributeNumber, columns);
+	ReleaseSysCache(row);
+	return is;
 }

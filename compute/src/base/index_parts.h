@@ -18,4 +18,10 @@ extern List *kluster_index_expressions(Relation index);
 /* The parts of the condition, which are joined by AND; NIL if the index has all rows. */
 extern List *kluster_index_predicate(Relation index);
 
+/*
+ * Does the index enforce nothing, and have only plain columns, of which none is among `columns` (with the offset of pull_varattnos())?
+ * This needs no lock, so it is much cheaper than opening the index.
+ */
+extern bool kluster_is_unconcerned_index(Oid index, const Bitmapset *columns);
+
 #endif

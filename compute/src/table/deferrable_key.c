@@ -63,35 +63,36 @@ read_key(Relation index)
 	return key;
 }
 
-List *
-kluster_deferrable_keys(Relation relation)
+/* `columns`: only the keys with one of them; NULL: all. */
+static List *
+keys_on(Relation relation, const Bitmapset *columns)
 {
 	List *keys = NIL;
 	ListCell *cell;
 
 	foreach(cell, RelationGetIndexList(relation))
 	{
-		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+		Relation index;
 
-		if (kluster_enforcer(index) == KLUSTER_BY_COMPUTE_NODE || OidIsValid(global_of(index)))
+		if (kluster_is_unconcerned_index(lfirst_oid(cell), NULL))
+			continue;
+		index = index_open(lfirst_oid(cell), AccessShareLock);
+		if ((columns == NULL || bms_overlap(kluster_index_definition(index)->sources, columns)) &&
+			(kluster_enforcer(index) == KLUSTER_BY_COMPUTE_NODE || OidIsValid(global_of(index))))
 			keys = lappend(keys, read_key(index));
 		index_close(index, AccessShareLock);
 	}
 	return keys != NIL && kluster_is_managed(RelationGetRelid(relation)) ? keys : NIL;
 }
 
+List *
+kluster_deferrable_keys(Relation relation)
+{
+	return keys_on(relation, NULL);
+}
+
 bool
 kluster_has_deferrable_key_on(Relation relation, const Bitmapset *columns)
 {
-	ListCell *cell;
-
-	foreach(cell, kluster_deferrable_keys(relation))
-	{
-		const KlusterDeferrableKey *key = lfirst(cell);
-
-		for (int i = 0; i < key->count; i++)
-			if (bms_is_member(key->columns[i], columns))
-				return true;
-	}
-	return false;
+	return !bms_is_empty(columns) && keys_on(relation, columns) != NIL;
 }

@@ -12,6 +12,7 @@ import {
   tablesAtShards,
   type SecondComputeNode,
 } from '../../support/second-compute-node.ts';
+import { shardWork } from '../../support/shard-work.ts';
 import { refusedDistributions, richTable, usesOfRichTable } from '../../support/distribution/cases.ts';
 
 /** `distribute_by` without a manager. `long/distribution` has the cases with writers and faults. */
@@ -285,17 +286,18 @@ test('DDL writes its intents and asks each shard once, however many partitions t
     await executed('metadata', '^DELETE FROM .*kluster_ddl_intents. WHERE .id'),
     await executed(1, '^SELECT .*information_schema. [.] .(COLUMNS|SCHEMATA)'),
     await executed(1, '^SET SESSION .lock_wait_timeout'),
+    await executed(1, '^ALTER TABLE [^,]* COMMENT [?] , (SECONDARY_ENGINE_ATTRIBUTE = [?] , )?ALGORITHM'),
   ];
   for (const [statement, expected] of [
     [
       'CREATE TABLE many (id int PRIMARY KEY, a int UNIQUE) WITH (distribute_by = id, partitions = 8)',
-      [1, 0, 1, 1],
+      [1, 0, 1, 1, 0],
     ],
-    ['ALTER TABLE many ADD b int', [1, 0, 1, 1]],
-    ['CREATE INDEX ON many (b)', [1, 0, 1, 1]],
-    ['INSERT INTO many SELECT generate_series(1, 100); SET kluster.small_table_rows = 0', [0, 0, 0, 0]],
-    ['BEGIN; TRUNCATE many; RESET kluster.small_table_rows; COMMIT', [3, 1, 0, 4]],
-    ['DROP TABLE many', [1, 1, 0, 1]],
+    ['ALTER TABLE many ADD b int', [1, 0, 1, 1, 4]],
+    ['CREATE INDEX ON many (b)', [1, 0, 1, 1, 4]],
+    ['INSERT INTO many SELECT generate_series(1, 100); SET kluster.small_table_rows = 0', [0, 0, 0, 0, 0]],
+    ['BEGIN; TRUNCATE many; RESET kluster.small_table_rows; COMMIT', [3, 1, 0, 4, 0]],
+    ['DROP TABLE many', [1, 1, 0, 1, 0]],
   ] as const) {
     const before = await counts();
     await one.query(statement);
@@ -305,6 +307,32 @@ test('DDL writes its intents and asks each shard once, however many partitions t
         statement,
       )
       .toEqual(expected);
+  }
+});
+
+test('a lookup in all partitions costs each shard one query, beside its snapshot', async () => {
+  await one.query(`CREATE TABLE sought (id int, n int) WITH (distribute_by = id, partitions = 4);
+    INSERT INTO sought SELECT g, g FROM generate_series(1, 20) g; ANALYZE sought`);
+  const lookUp = () => one.query('SELECT * FROM sought WHERE n = 1');
+  await lookUp();
+  expect((await shardWork(one, lookUp)).statements).toBe(2 * (4 + 1 + 2));
+});
+
+test('a session follows the keys and names of a table through rollbacks and DDL of other nodes', async () => {
+  const two = await other.session();
+  await one.query(
+    'CREATE SCHEMA known; CREATE TABLE known.t (a int, b int); INSERT INTO known.t VALUES (1, 1), (2, 2)',
+  );
+  for (const [session, change, table] of [
+    [one, 'BEGIN; SAVEPOINT s; ALTER TABLE known.t ADD PRIMARY KEY (a)', 'known.t'],
+    [one, 'ROLLBACK TO s; ALTER TABLE known.t RENAME TO u', 'known.u'],
+    [one, 'ROLLBACK', 'known.t'],
+    [two, 'ALTER TABLE known.t ADD PRIMARY KEY (b)', 'known.t'],
+    [two, 'ALTER SCHEMA known RENAME TO renamed', 'renamed.t'],
+    [two, 'ALTER TABLE renamed.t DROP b', 'renamed.t'],
+  ] as const) {
+    await session.query(change);
+    expect(await outcome(one, `UPDATE ${table} SET a = a WHERE a < 2 RETURNING a`), change).toEqual([[1]]);
   }
 });
 

@@ -278,9 +278,13 @@ kluster_describe_indexes(PlannerInfo *root, Oid relid, RelOptInfo *rel)
 	rel->indexlist = NIL;
 	foreach(cell, RelationGetIndexList(table))
 	{
-		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
-		IndexOptInfo *info = describe(rel, index, is_managed);
+		Relation index;
+		IndexOptInfo *info;
 
+		if (kluster_is_unconcerned_index(lfirst_oid(cell), searched))
+			continue;
+		index = index_open(lfirst_oid(cell), AccessShareLock);
+		info = describe(rel, index, is_managed);
 		if (index->rd_index->indisvalid && is_relevant(info, used))
 			rel->indexlist = lappend(rel->indexlist, info);
 		index_close(index, AccessShareLock);
