@@ -78,11 +78,39 @@ send_collected(KlusterModify *modify)
 	kluster_send_batch(modify->batch);
 }
 
+/* Gives each shard the rows that have waited longest for it. A second statement for one shard would leave the others idle while it waits. */
+static void
+send_round(const EState *estate)
+{
+	List *served = NIL;
+	dlist_iter at;
+
+	dlist_foreach(at, &kept)
+	{
+		KlusterModify *modify = dlist_container(KlusterModify, link, at.cur);
+
+		if (modify->estate != estate || !has_new_rows(modify) ||
+			list_member_oid(served, modify->table->shard))
+			continue;
+		served = lappend_oid(served, modify->table->shard);
+		(void) kluster_send_rows(modify);
+	}
+	list_free(served);
+}
+
 void
 kluster_send_waiting(EState *estate, KlusterModify *last)
 {
 	dlist_iter at;
 
+	/* All that wait are then partitions of one table, whose order counts only within a shard. */
+	if (last != NULL && last->batch == NULL && has_new_rows(last) &&
+		(estate->es_plannedstmt == NULL || !estate->es_plannedstmt->hasModifyingCTE))
+	{
+		while (has_new_rows(last))
+			send_round(estate);
+		return;
+	}
 	dlist_foreach(at, &kept)
 	{
 		KlusterModify *modify = dlist_container(KlusterModify, link, at.cur);

@@ -336,6 +336,24 @@ test('a session follows the keys and names of a table through rollbacks and DDL 
   }
 });
 
+test('a load gives each shard a batch before it waits for one of them', async () => {
+  await one.query(`CREATE TABLE dealt (part int, n int) PARTITION BY LIST (part);
+    CREATE TABLE dealt_1 PARTITION OF dealt FOR VALUES IN (1) WITH (shard = 1);
+    CREATE TABLE dealt_2 PARTITION OF dealt FOR VALUES IN (2) WITH (shard = 2)`);
+  const inserts = async (): Promise<number> => {
+    const { rows } = await one.query<{ n: number }>(
+      `SELECT fields[2]::int AS n FROM kluster.query_on_shard(2, 'SHOW SESSION STATUS LIKE ''Com_insert''') AS fields`,
+    );
+    return Number(rows[0]?.n);
+  };
+  const before = await inserts();
+  // The batches of shard 1 begin first and are full first.
+  await one.query(`SET LOCAL kluster.batch_size = 10;
+    INSERT INTO dealt SELECT 1 + (g % 11 = 2)::int, g FROM generate_series(1, 44) g`);
+  expect((await inserts()) - before).toBe(4);
+  expect(await outcome(one, 'SELECT count(DISTINCT n)::int, count(*)::int FROM dealt')).toEqual([[44, 44]]);
+});
+
 test('DDL that fails for one partition is undone for all, and one that is in use only delays it', async () => {
   await one.query(`CREATE TABLE uneven (id int, n int) WITH (distribute_by = id, partitions = 6);
     INSERT INTO uneven SELECT i, i FROM generate_series(1, 30) i; INSERT INTO uneven VALUES (3, 3)`);
