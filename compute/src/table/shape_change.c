@@ -710,6 +710,9 @@ kluster_shape_change(const KlusterTableShape *before, const KlusterTableShape *a
 		step = palloc(sizeof(KlusterShapeStep));
 		step->now = change.stages[i].now.data;
 		step->adds_key = i == ADD_KEYS || i == ADD_KEY_LOCK;
+		step->is_only_indexes = (i == DROP_KEYS || i == ADD_KEYS) && !change.is_one_step &&
+								before->foreign_key_count + after->foreign_key_count == 0 &&
+								!kluster_rewrites_for_keys(before, after);
 		step->changes_row = i == ADD_COLUMNS || i == ADD_LAYERS || i == ADD_STAMPS || i == DROP_STAMPS ||
 							(i == RENAME_COLUMNS && change.at_commit.len > 0);
 		step->then = text_or_null(&change.stages[i].then);

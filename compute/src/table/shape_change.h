@@ -17,7 +17,8 @@ typedef struct KlusterShapeStep
 	char *then; /* for a second statement, which can be repeated; NULL: none */
 	char *back; /* takes both back, or only the first; NULL: the table can stay as it is */
 	bool adds_key;
-	bool changes_row; /* adds a column, or drops one at the commit */
+	bool is_only_indexes; /* secondary ones on columns */
+	bool changes_row;	  /* adds a column, or drops one at the commit */
 } KlusterShapeStep;
 
 typedef struct KlusterShapeChange

@@ -288,13 +288,15 @@ test('DDL writes its intents and asks each shard once, however many partitions t
     await executed(1, '^SET SESSION .lock_wait_timeout'),
     await executed(1, '^ALTER TABLE [^,]* COMMENT [?] , (SECONDARY_ENGINE_ATTRIBUTE = [?] , )?ALGORITHM'),
   ];
+  const [server] = await rowsAt(node, 1, 'SELECT VERSION() AS version');
+  const marksOfIndex = Number.parseFloat(String(server?.['version'])) >= 9.7 ? 0 : 4;
   for (const [statement, expected] of [
     [
       'CREATE TABLE many (id int PRIMARY KEY, a int UNIQUE) WITH (distribute_by = id, partitions = 8)',
       [1, 0, 1, 1, 0],
     ],
     ['ALTER TABLE many ADD b int', [1, 0, 1, 1, 4]],
-    ['CREATE INDEX ON many (b)', [1, 0, 1, 1, 4]],
+    ['CREATE INDEX ON many (b)', [1, 0, 1, 1, marksOfIndex]],
     ['INSERT INTO many SELECT generate_series(1, 100); SET kluster.small_table_rows = 0', [0, 0, 0, 0, 0]],
     ['BEGIN; TRUNCATE many; RESET kluster.small_table_rows; COMMIT', [3, 1, 0, 4, 0]],
     ['DROP TABLE many', [1, 1, 0, 1, 0]],
@@ -307,6 +309,23 @@ test('DDL writes its intents and asks each shard once, however many partitions t
         statement,
       )
       .toEqual(expected);
+  }
+});
+
+test('the changes of an index do not rebuild its table', async () => {
+  await one.query('CREATE TABLE steady (id int PRIMARY KEY, a int) WITH (shard = 1)');
+  const identity = () =>
+    rowsAt(node, 1, "SELECT TABLE_ID FROM information_schema.INNODB_TABLES WHERE NAME LIKE '%/steady'");
+  const before = await identity();
+  expect(before).toHaveLength(1);
+  for (const change of [
+    'CREATE UNIQUE INDEX steady_a ON steady (a)',
+    'BEGIN; DROP INDEX steady_a; CREATE INDEX ON steady (a, id); ROLLBACK',
+    'ALTER INDEX steady_a RENAME TO steady_b',
+    'DROP INDEX steady_b',
+  ]) {
+    await one.query(change);
+    expect(await identity(), change).toEqual(before);
   }
 });
 

@@ -83,10 +83,16 @@ value_of(uint32 shard, const char *expression)
 	return value;
 }
 
+static unsigned long
+version_of(uint32 shard)
+{
+	return mysql_get_server_version(kluster_mysql(kluster_ddl_connection(shard)));
+}
+
 static int
 most_row_versions(uint32 shard)
 {
-	return mysql_get_server_version(kluster_mysql(kluster_ddl_connection(shard))) >= 90100 ? 255 : 64;
+	return version_of(shard) >= 90100 ? 255 : 64;
 }
 
 /* MySQL shows the number only with the privilege PROCESS. So steps count it themselves, in an attribute that MySQL ignores. */
@@ -233,9 +239,12 @@ plan_turn(Turn *turn)
 	int versions = atoi(turn->facts[lengthof(parts)]);
 	KlusterWork work = {.shard = shard, .database = place->database, .table = place->table, .mark = mark};
 
-	work.sql = psprintf("%s COMMENT '%s'%s" MARK_METHOD "; SELECT 1 FROM DUAL WHERE %s <> '%s'; %s %s", alter,
-						mark, step->changes_row ? row_versions_clause(versions + 1, shard) : "", digest,
-						before, alter, step->now);
+	work.sql = psprintf("SELECT 1 FROM DUAL WHERE %s <> '%s'; %s %s", digest, before, alter, step->now);
+	if (step->is_only_indexes && version_of(shard) >= 90700)
+		work.sql = psprintf("%s, COMMENT '%s'", work.sql, mark);
+	else
+		work.sql = psprintf("%s COMMENT '%s'%s" MARK_METHOD "; %s", alter, mark,
+							step->changes_row ? row_versions_clause(versions + 1, shard) : "", work.sql);
 	if (step->then != NULL)
 		work.sql = psprintf("%s; %s %s", work.sql, alter, step->then);
 	if (turn->table->skips_foreign_keys)
