@@ -25,6 +25,7 @@
 #include "base/compat.h"
 #include "table/part.h"
 #include "table/part_query.h"
+#include "table/whole_oid.h"
 
 static bool
 remove_only(RangeTblEntry *entry)
@@ -58,12 +59,6 @@ operands_of(Node *comparison)
 								   : castNode(ScalarArrayOpExpr, comparison)->args;
 }
 
-static Expr *
-oid_value(Oid value)
-{
-	return (Expr *) makeConst(OIDOID, -1, InvalidOid, sizeof(Oid), ObjectIdGetDatum(value), false, true);
-}
-
 /*
  * In a comparison with the OID of a distributed table, tableoid is this OID for all its parts:
  * CASE WHEN tableoid = <part> AND <the other side has its table> THEN <table> ... ELSE tableoid END
@@ -90,30 +85,19 @@ cover_parts(Node *comparison, Oid function, int side, const Nesting *nesting)
 		nesting = nesting->outer;
 	if (rt_fetch(column->varno, nesting->query->rtable)->rtekind != RTE_RELATION)
 		return;
-	choice = makeNode(CaseExpr);
-	choice->casetype = OIDOID;
-	choice->defresult = list_nth(operands, side);
-	foreach(cell, find_all_inheritors(rt_fetch(column->varno, nesting->query->rtable)->relid, NoLock, NULL))
+	choice = kluster_whole_oid_choice(column, rt_fetch(column->varno, nesting->query->rtable)->relid);
+	if (choice == NULL)
+		return;
+	foreach(cell, choice->args)
 	{
-		Oid table = kluster_table_of_part(lfirst_oid(cell));
-		CaseWhen *when;
-		Expr *of_table;
-		FuncExpr *is_part;
+		CaseWhen *when = lfirst(cell);
+		Expr *of_table = (Expr *) copyObject(comparison);
 
-		if (!OidIsValid(table))
-			continue;
-		of_table = (Expr *) copyObject(comparison);
-		lfirst(list_nth_cell(operands_of((Node *) of_table), side)) = oid_value(table);
-		is_part = makeFuncExpr(F_OIDEQ, BOOLOID, list_make2(copyObject(column), oid_value(lfirst_oid(cell))),
-							   InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL);
-		when = makeNode(CaseWhen);
+		lfirst(list_nth_cell(operands_of((Node *) of_table), side)) = copyObject(when->result);
 		when->expr =
-			make_andclause(list_make2(is_part, function == F_OIDEQ ? of_table : make_notclause(of_table)));
-		when->result = oid_value(table);
-		choice->args = lappend(choice->args, when);
+			make_andclause(list_make2(when->expr, function == F_OIDEQ ? of_table : make_notclause(of_table)));
 	}
-	if (choice->args != NIL)
-		lfirst(list_nth_cell(operands, side)) = choice;
+	lfirst(list_nth_cell(operands, side)) = choice;
 }
 
 /* Not all entries: those for EXCLUDED and for the target of an INSERT must not get children. */
@@ -133,6 +117,7 @@ visit(Node *node, void *around)
 		(void) remove_only(rt_fetch(((RangeTblRef *) node)->rtindex, ((Nesting *) around)->query->rtable));
 	if (!IsA(node, Query))
 		return expression_tree_walker(node, visit, around);
+	kluster_give_policies_whole_oids(query);
 	if (query->commandType == CMD_MERGE)
 		(void) remove_only(rt_fetch(query->resultRelation, query->rtable));
 	return query_tree_walker(query, visit, &inner, 0);

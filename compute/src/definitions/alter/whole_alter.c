@@ -6,15 +6,14 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "access/xact.h"
-#include "catalog/indexing.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_index.h"
 #include "tcop/tcopprot.h"
-#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "base/catalog_row.h"
 #include "definitions/alter/whole_alter.h"
 #include "definitions/distribution/conversion.h"
 #include "definitions/distribution/partitions.h"
@@ -69,16 +68,6 @@ kluster_take_identity(Oid relid, ColumnDef *column)
 }
 
 static void
-store(Oid catalog_oid, HeapTuple row, Oid relid)
-{
-	Relation catalog = table_open(catalog_oid, RowExclusiveLock);
-
-	CatalogTupleUpdate(catalog, &row->t_self, row);
-	table_close(catalog, RowExclusiveLock);
-	CacheInvalidateRelcacheByRelid(relid);
-}
-
-static void
 validate_below(Oid constraint)
 {
 	ListCell *cell;
@@ -92,7 +81,7 @@ validate_below(Oid constraint)
 			kluster_acts_as_ordinary(kluster_read_foreign_key_entry(constraint)->relid))
 		{
 			form->convalidated = true;
-			store(ConstraintRelationId, row, form->conrelid);
+			kluster_update_catalog_row(ConstraintRelationId, row, form->conrelid);
 		}
 		validate_below(form->oid);
 	}
@@ -110,10 +99,8 @@ kluster_validate_in_parts(Oid relid, const List *commands)
 							 ? get_relation_constraint_oid(relid, command->name, true)
 							 : InvalidOid;
 
-		if (!OidIsValid(constraint) || !kluster_is_foreign_key(constraint))
-			continue;
-		validate_below(constraint);
-		CommandCounterIncrement();
+		if (OidIsValid(constraint) && kluster_is_foreign_key(constraint))
+			validate_below(constraint);
 	}
 }
 
@@ -130,6 +117,6 @@ kluster_mark_clustered(Relation table, Oid chosen)
 		if (form->indisclustered == (form->indexrelid == chosen))
 			continue;
 		form->indisclustered = !form->indisclustered;
-		store(IndexRelationId, row, form->indrelid);
+		kluster_update_catalog_row(IndexRelationId, row, form->indrelid);
 	}
 }

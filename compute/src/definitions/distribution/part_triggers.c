@@ -6,8 +6,8 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "access/xact.h"
-#include "catalog/indexing.h"
 #include "catalog/objectaddress.h"
+#include "catalog/partition.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_trigger.h"
@@ -15,11 +15,12 @@
 #include "tcop/tcopprot.h"
 #include "utils/builtins.h"
 #include "utils/fmgrprotos.h"
-#include "utils/inval.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
 #include "base/assertion.h"
+#include "base/catalog_row.h"
+#include "base/elevation.h"
 #include "definitions/distribution/part_triggers.h"
 #include "table/part.h"
 
@@ -40,17 +41,6 @@ row_of(Oid trigger)
 	return row;
 }
 
-static void
-store(Oid catalog_oid, HeapTuple row, Oid relid)
-{
-	Relation catalog = table_open(catalog_oid, RowExclusiveLock);
-
-	CatalogTupleUpdate(catalog, &row->t_self, row);
-	table_close(catalog, RowExclusiveLock);
-	CacheInvalidateRelcacheByRelid(relid);
-	CommandCounterIncrement();
-}
-
 /* PostgreSQL copies no internal triggers. */
 static void
 set_hidden(const List *triggers, bool is_hidden)
@@ -63,12 +53,12 @@ set_hidden(const List *triggers, bool is_hidden)
 		Form_pg_trigger form = (Form_pg_trigger) GETSTRUCT(row);
 
 		form->tgisinternal = is_hidden;
-		store(TriggerRelationId, row, form->tgrelid);
+		kluster_update_catalog_row(TriggerRelationId, row, form->tgrelid);
 	}
 }
 
 List *
-kluster_hide_triggers(Oid parent)
+kluster_hide_triggers(Oid parent, bool all)
 {
 	Relation table = table_open(parent, NoLock);
 	List *hidden = NIL;
@@ -78,7 +68,8 @@ kluster_hide_triggers(Oid parent)
 		const Trigger *trigger = &table->trigdesc->triggers[i];
 
 		if (kluster_has_hash_key(parent) && TRIGGER_FOR_ROW(trigger->tgtype) && !trigger->tgisinternal &&
-			(OidIsValid(trigger->tgconstraint) || trigger->tgoldtable != NULL || trigger->tgnewtable != NULL))
+			(all || OidIsValid(trigger->tgconstraint) || trigger->tgoldtable != NULL ||
+			 trigger->tgnewtable != NULL))
 			hidden = lappend_oid(hidden, trigger->tgoid);
 	}
 	table_close(table, NoLock);
@@ -101,7 +92,7 @@ name_transition_tables(Oid copy, HeapTuple original)
 	row = heap_modify_tuple_by_cols(row_of(copy), RelationGetDescr(catalog), lengthof(columns), columns,
 									names, nulls);
 	table_close(catalog, AccessShareLock);
-	store(TriggerRelationId, row, ((Form_pg_trigger) GETSTRUCT(row))->tgrelid);
+	kluster_update_catalog_row(TriggerRelationId, row, ((Form_pg_trigger) GETSTRUCT(row))->tgrelid);
 }
 
 /*
@@ -116,7 +107,24 @@ mark_as_inherited(Oid constraint, Oid parent)
 
 	form->conislocal = false;
 	form->conparentid = parent;
-	store(ConstraintRelationId, row, form->conrelid);
+	kluster_update_catalog_row(ConstraintRelationId, row, form->conrelid);
+}
+
+/* As it is stored. Its text would be analysed again, which can call functions of users. */
+static Node *
+condition_for(Relation partition, HeapTuple original)
+{
+	Relation catalog = table_open(TriggerRelationId, AccessShareLock);
+	Relation parent = table_open(((Form_pg_trigger) GETSTRUCT(original))->tgrelid, NoLock);
+	bool is_null;
+	Datum stored = heap_getattr(original, Anum_pg_trigger_tgqual, RelationGetDescr(catalog), &is_null);
+	List *condition = is_null ? NIL : list_make1(stringToNode(TextDatumGetCString(stored)));
+
+	for (int row = PRS2_OLD_VARNO; row <= PRS2_NEW_VARNO; row++)
+		condition = map_partition_varattnos(condition, row, partition, parent);
+	table_close(parent, NoLock);
+	table_close(catalog, AccessShareLock);
+	return is_null ? NULL : linitial(condition);
 }
 
 static void
@@ -129,6 +137,9 @@ copy_to(Oid partition, Oid trigger)
 		castNode(CreateTrigStmt, linitial_node(RawStmt, pg_parse_query(source))->stmt);
 	Relation table = table_open(partition, ShareRowExclusiveLock);
 	char kind = table->rd_rel->relkind;
+	Node *condition = condition_for(table, original);
+	/* The privileges were checked for the role that has created the trigger. */
+	KlusterElevation elevation = kluster_elevate();
 	Oid copy;
 
 	statement->transitionRels = NIL;
@@ -136,13 +147,15 @@ copy_to(Oid partition, Oid trigger)
 	PG_TRY();
 	{
 		(void) CreateTriggerFiringOn(statement, source, partition, form->tgconstrrelid, InvalidOid,
-									 InvalidOid, form->tgfoid, trigger, NULL, false, true, form->tgenabled);
+									 InvalidOid, form->tgfoid, trigger, condition, false, true,
+									 form->tgenabled);
 	}
 	PG_FINALLY();
 	{
 		table->rd_rel->relkind = kind;
 	}
 	PG_END_TRY();
+	kluster_end_elevation(&elevation);
 	table_close(table, NoLock);
 	CommandCounterIncrement();
 	copy = get_trigger_oid(partition, statement->trigname, false);

@@ -10,8 +10,11 @@
 
 extern bool kluster_needs_own_copies(const CreateTrigStmt *statement);
 
-/* Hides such triggers of a table that gets a partition, and returns their OIDs. */
-extern List *kluster_hide_triggers(Oid parent);
+/*
+ * Hides such triggers of a table that gets a partition, and returns their OIDs. `all`: also its other row triggers, for which
+ * PostgreSQL would ask for the privilege to execute their functions.
+ */
+extern List *kluster_hide_triggers(Oid parent, bool all);
 
 /* Shows them again, and copies them to the partition. */
 extern void kluster_inherit_triggers(const List *hidden, Oid partition);

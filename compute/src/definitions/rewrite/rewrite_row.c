@@ -13,10 +13,12 @@
 #include "definitions/rewrite/rewrite_row.h"
 #include "definitions/tables/owner_query.h"
 #include "index/index_writer.h"
+#include "table/part.h"
 
 struct KlusterComputation
 {
 	const KlusterRewrite *rewrite;
+	Oid table; /* the value of tableoid (table/whole_oid.h) */
 	EState *estate;
 	TupleTableSlot *old_row;
 	TupleTableSlot *new_row;
@@ -56,6 +58,9 @@ kluster_begin_computation(const KlusterRewrite *rewrite)
 	ListCell *cell;
 
 	computation->rewrite = rewrite;
+	computation->table = kluster_table_of_part(rewrite->relid);
+	if (!OidIsValid(computation->table))
+		computation->table = rewrite->relid;
 	computation->estate = CreateExecutorState();
 	computation->old_row = MakeSingleTupleTableSlot(rewrite->old_row, &TTSOpsVirtual);
 	computation->new_row = MakeSingleTupleTableSlot(rewrite->new_row, &TTSOpsVirtual);
@@ -160,7 +165,7 @@ read_row(const KlusterComputation *computation, char **values, unsigned long *le
 {
 	ListCell *cell;
 
-	clear_row(computation->new_row, computation->rewrite->before->relid);
+	clear_row(computation->new_row, computation->table);
 	foreach(cell, computation->rewrite->targets)
 	{
 		const KlusterTarget *target = lfirst(cell);

@@ -652,7 +652,7 @@ attach(Alteration *alteration, const AlterTableCmd *command)
 	kluster_track_change_of_all(alteration->attached, AccessExclusiveLock);
 	alteration->hidden = kluster_hide_indexes(alteration->relid);
 	alteration->hidden_keys = kluster_hide_foreign_keys(alteration->relid);
-	alteration->hidden_triggers = kluster_hide_triggers(alteration->relid);
+	alteration->hidden_triggers = kluster_hide_triggers(alteration->relid, false);
 }
 
 /* PostgreSQL would look for the triggers of the inherited foreign keys, which sharded tables do not have. */

@@ -303,7 +303,9 @@ create_relation(Creation *creation, CreateStmt *statement)
 {
 	List *hidden = OidIsValid(creation->parent) ? kluster_hide_indexes(creation->parent) : NIL;
 	List *hidden_keys = OidIsValid(creation->parent) ? kluster_hide_foreign_keys(creation->parent) : NIL;
-	List *triggers = OidIsValid(creation->parent) ? kluster_hide_triggers(creation->parent) : NIL;
+	bool redistributes = IsA(kluster_defining.current->planned->utilityStmt, AlterTableStmt);
+	List *triggers =
+		OidIsValid(creation->parent) ? kluster_hide_triggers(creation->parent, redistributes) : NIL;
 	List *checks = take_checks(statement, hidden != NIL || hidden_keys != NIL);
 
 	if (creation->distribution != NULL)

@@ -45,6 +45,7 @@
 #include "definitions/statements/ddl_define.h"
 #include "definitions/statements/ddl_dependencies.h"
 #include "definitions/statements/ddl_event.h"
+#include "definitions/statements/ddl_gather.h"
 #include "definitions/statements/ddl_hook.h"
 #include "definitions/statements/ddl_publication.h"
 #include "definitions/statements/ddl_subscription.h"
@@ -344,6 +345,7 @@ kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only
 		return;
 	}
 	check_rights(&call);
+	kluster_refuse_distributed_relatives(planned->utilityStmt);
 	if (IsA(planned->utilityStmt, ExplainStmt))
 		check_explain(castNode(ExplainStmt, planned->utilityStmt));
 	if (OidIsValid(kluster_reindexed_table(planned->utilityStmt)) && kluster_is_in_cluster())
@@ -386,6 +388,7 @@ kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only
 		kluster_gate_definition(planned->utilityStmt);
 	if (kluster_defining.depth == 0 && !kluster_replaying() && kluster_fills_view(planned->utilityStmt))
 		kluster_without_events(kluster_provide_view_rows);
+	kluster_gather_for_drop(call.planned->utilityStmt);
 	call.has_own_events = fires_events(&call);
 	if (call.has_own_events)
 		kluster_with_events(call.planned->utilityStmt, define_for_events, &call);

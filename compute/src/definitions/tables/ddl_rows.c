@@ -32,6 +32,7 @@
 #include "definitions/tables/owner_query.h"
 #include "table/shape_type.h"
 #include "table/table_shape.h"
+#include "table/whole_oid.h"
 
 /* Executes a query on the rows of a table, without those of tables that inherit from it. Returns the number of result rows. */
 static uint64
@@ -173,7 +174,7 @@ check_constraint(Oid relid, Oid constraint, bool is_enforced)
 {
 	Relation relation;
 	const char *name = get_constraint_name(constraint);
-	Expr *condition = kluster_check_condition(constraint);
+	Expr *condition = kluster_with_whole_oid(kluster_check_condition(constraint), relid);
 
 	if (is_enforced ? read_rows(relid, "1", "LIMIT 1", make_notclause(condition)) == 0
 					: !kluster_violates(relid, condition))

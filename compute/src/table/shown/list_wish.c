@@ -5,6 +5,7 @@
 
 #include "access/sysattr.h"
 #include "access/transam.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_foreign_table.h"
 #include "catalog/pg_inherits.h"
@@ -277,6 +278,13 @@ examine(Search *search, Node *node)
 		search->selects = false;
 }
 
+bool
+kluster_is_standard_view(const RangeTblEntry *entry)
+{
+	return entry->relkind == RELKIND_VIEW && entry->relid < FirstNormalObjectId &&
+		   get_rel_namespace(entry->relid) == get_namespace_oid("information_schema", true);
+}
+
 static bool
 visit(Node *node, void *argument)
 {
@@ -286,6 +294,10 @@ visit(Node *node, void *argument)
 		return false;
 	if (IsA(node, Query))
 	{
+		ListCell *cell;
+
+		foreach(cell, castNode(Query, node)->rtable)
+			search.found->wish.is_list |= kluster_is_standard_view(lfirst(cell));
 		search.queries = lcons(node, list_copy(search.queries));
 		return query_tree_walker((Query *) node, visit, &search, QTW_IGNORE_JOINALIASES);
 	}

@@ -26,4 +26,7 @@ typedef struct KlusterListWish
 
 extern KlusterListWish kluster_list_wish(Query *query);
 
+/* Each view of information_schema is a list, also if it does not read relkind. */
+extern bool kluster_is_standard_view(const RangeTblEntry *entry);
+
 #endif

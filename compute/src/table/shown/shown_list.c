@@ -218,7 +218,8 @@ bool
 kluster_has_unlisted_rows(const RangeTblEntry *entry)
 {
 	return entry->relid == RelationRelationId || entry->relid == ConstraintRelationId ||
-		   entry->relid == TriggerRelationId || entry->relid == IndexRelationId;
+		   entry->relid == TriggerRelationId || entry->relid == IndexRelationId ||
+		   kluster_is_standard_view(entry);
 }
 
 static bool
