@@ -45,6 +45,7 @@
 #include "base/compat.h"
 #include "base/elevation.h"
 #include "base/index_parts.h"
+#include "definitions/distribution/bare_columns.h"
 #include "definitions/distribution/hash_key.h"
 #include "definitions/distribution/partitions.h"
 #include "definitions/keys/ddl_exclusion.h"
@@ -715,6 +716,8 @@ define(Oid relid, IndexStmt *statement, Oid parent_index, Oid parent_constraint)
 			kluster_keep_class_parameters(index, (AttrNumber) (foreach_current_index(cell) + 1),
 										  lfirst_node(IndexElem, cell)->opclassopts);
 	kluster_choose_index_columns(index);
+	if (partitions != NIL)
+		kluster_strip_table_name((Node *) statement, relid);
 	foreach(cell, partitions)
 		define_for_partition(lfirst_oid(cell), statement, index, constraint);
 	return index;

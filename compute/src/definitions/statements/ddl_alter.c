@@ -45,6 +45,7 @@
 #include "definitions/alter/alter_order.h"
 #include "definitions/alter/ddl_row_type.h"
 #include "definitions/alter/detached_bounds.h"
+#include "definitions/distribution/bare_columns.h"
 #include "definitions/distribution/new_types.h"
 #include "definitions/distribution/partitions.h"
 #include "definitions/distribution/protection.h"
@@ -69,6 +70,7 @@
 #include "definitions/tables/ddl_rows.h"
 #include "definitions/tables/ddl_track.h"
 #include "table/foreign_key.h"
+#include "table/part.h"
 #include "table/partition_shard.h"
 #include "table/table_shape.h"
 
@@ -989,6 +991,8 @@ kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, Kl
 	LockRelationOid(relid, lock_for(statement));
 	kluster_name_whole_table(relid, statement->relation,
 							 kluster_has_command(statement->cmds, AT_AddConstraint));
+	if (kluster_is_distributed(relid))
+		kluster_strip_table_name((Node *) statement->cmds, relid);
 	alteration.tables = track_altered(relid, statement);
 	if (kluster_has_command(statement->cmds, AT_DetachPartition))
 		detach_at_once(&alteration,

@@ -457,6 +457,9 @@ kluster_create_table(CreateStmt *statement, const char *source, uint32 beside, K
 	kluster_read_dumped_distribution(statement, source);
 	kluster_distribute_for_tests(statement);
 	creation.distribution = kluster_take_distribution(statement);
+	/* It can only be heap, which PostgreSQL before 17 refuses for a partitioned table. */
+	if (creation.distribution != NULL)
+		statement->accessMethod = NULL;
 	named = take_shard(statement);
 	/* A snapshot has a distributed table as a partitioned one. */
 	if (statement->partspec == NULL || creation.distribution != NULL || kluster_loads_snapshot())

@@ -538,7 +538,8 @@ create_rule(const KlusterCall *call, const RuleStmt *statement)
 {
 	Oid relid = kluster_named_relation(statement->relation);
 
-	if (!OidIsValid(relid) || !kluster_is_sharded(relid))
+	if (!OidIsValid(relid) ||
+		!(kluster_is_sharded(relid) || (statement->event == CMD_SELECT && kluster_is_distributed(relid))))
 	{
 		kluster_pass_on(call);
 		return;
