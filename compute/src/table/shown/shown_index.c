@@ -58,6 +58,12 @@ kluster_shown_index(PG_FUNCTION_ARGS)
 	PG_RETURN_TEXT_P(cstring_to_text(definition));
 }
 
+static bool
+is_at_shards(Oid index)
+{
+	return is_sharded(index) || kluster_is_distributed(IndexGetRelation(index, true));
+}
+
 /* As PostgreSQL checks the call; there is nothing to do afterwards. */
 static void
 check_maintenance(Oid index, Oid method, int64 block)
@@ -85,7 +91,7 @@ PG_FUNCTION_INFO_V1(kluster_brin_summarize_new_values);
 Datum
 kluster_brin_summarize_new_values(PG_FUNCTION_ARGS)
 {
-	if (!is_sharded(PG_GETARG_OID(0)))
+	if (!is_at_shards(PG_GETARG_OID(0)))
 		return DirectFunctionCall1(brin_summarize_new_values, PG_GETARG_DATUM(0));
 	check_maintenance(PG_GETARG_OID(0), BRIN_AM_OID, 0);
 	PG_RETURN_INT32(0);
@@ -96,7 +102,7 @@ PG_FUNCTION_INFO_V1(kluster_brin_summarize_range);
 Datum
 kluster_brin_summarize_range(PG_FUNCTION_ARGS)
 {
-	if (!is_sharded(PG_GETARG_OID(0)))
+	if (!is_at_shards(PG_GETARG_OID(0)))
 		return DirectFunctionCall2(brin_summarize_range, PG_GETARG_DATUM(0), PG_GETARG_DATUM(1));
 	check_maintenance(PG_GETARG_OID(0), BRIN_AM_OID, PG_GETARG_INT64(1));
 	PG_RETURN_INT32(0);
@@ -107,7 +113,7 @@ PG_FUNCTION_INFO_V1(kluster_brin_desummarize_range);
 Datum
 kluster_brin_desummarize_range(PG_FUNCTION_ARGS)
 {
-	if (!is_sharded(PG_GETARG_OID(0)))
+	if (!is_at_shards(PG_GETARG_OID(0)))
 		(void) OidFunctionCall2(F_BRIN_DESUMMARIZE_RANGE, PG_GETARG_DATUM(0), PG_GETARG_DATUM(1));
 	else
 		check_maintenance(PG_GETARG_OID(0), BRIN_AM_OID, PG_GETARG_INT64(1));
@@ -119,7 +125,7 @@ PG_FUNCTION_INFO_V1(kluster_gin_clean_pending_list);
 Datum
 kluster_gin_clean_pending_list(PG_FUNCTION_ARGS)
 {
-	if (!is_sharded(PG_GETARG_OID(0)))
+	if (!is_at_shards(PG_GETARG_OID(0)))
 		return DirectFunctionCall1(gin_clean_pending_list, PG_GETARG_DATUM(0));
 	check_maintenance(PG_GETARG_OID(0), GIN_AM_OID, 0);
 	PG_RETURN_INT64(0);
