@@ -23,7 +23,8 @@ typedef struct KlusterScan
 	KlusterQuery *query;
 	bool is_one_row;
 	uint32 shard;
-	List *relids; /* of the tables that it reads */
+	List *relids;	   /* of the tables that it reads */
+	uint64 first_ctid; /* see kluster_first_ctid() */
 	KlusterAccess access;
 	int fields; /* attributes that the rows fill */
 	AttrNumber *attributes;

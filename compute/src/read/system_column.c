@@ -12,10 +12,15 @@
 #include "parser/parsetree.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
 
 #include "base/compat.h"
 #include "read/system_column.h"
 #include "table/options.h"
+#include "table/part.h"
+
+/* Of the 48 bits of a ctid. The others are enough for 1024 parts. */
+#define BITS_OF_ROW 38
 
 static void
 refuse(Oid relid, AttrNumber column)
@@ -39,6 +44,18 @@ bool
 kluster_names_ctid(PlannerInfo *root, Index table)
 {
 	return is_named(root, table, SelfItemPointerAttributeNumber);
+}
+
+uint64
+kluster_first_ctid(const ForeignScanState *scan)
+{
+	Relation table = scan->ss.ss_currentRelation;
+
+	if (!castNode(ForeignScan, scan->ss.ps.plan)->fsSystemCol || table == NULL ||
+		!table->rd_rel->relispartition || kluster_table(RelationGetRelid(table))->row_column == NULL ||
+		!OidIsValid(kluster_table_of_part(RelationGetRelid(table))))
+		return 0;
+	return (uint64) kluster_bound_of(RelationGetRelid(table))->remainder << BITS_OF_ROW;
 }
 
 /* The plan of an UPDATE or DELETE has the ctid anyway (candidates.h). */

@@ -11,6 +11,7 @@
 
 #include "postgres.h"
 
+#include "nodes/execnodes.h"
 #include "nodes/pathnodes.h"
 #include "nodes/plannodes.h"
 
@@ -19,6 +20,9 @@ extern void kluster_check_system_columns(PlannerInfo *root, RelOptInfo *rel);
 
 /* Does the query name the ctid of this table? */
 extern bool kluster_names_ctid(PlannerInfo *root, Index table);
+
+/* What the scan adds to the numbers of its rows, so that no two rows of a distributed table have the same ctid. */
+extern uint64 kluster_first_ctid(const ForeignScanState *scan);
 
 /* Does the scan use the xmin of its rows? */
 extern bool kluster_shows_version(const ForeignScan *plan);

@@ -103,3 +103,14 @@ create table t (id int, tags int[]); create index ranges on t using brin (id); c
 K: alter table t set (distribute_by = id, partitions = 2)
 select brin_summarize_new_values('ranges'), brin_summarize_range('ranges', 0), brin_desummarize_range('ranges', 0), gin_clean_pending_list('words')
 select gin_clean_pending_list('ranges')
+
+-- case: ctid-names-one-row
+create table t (k int, v int); create index on t (k); insert into t select g % 10, 0 from generate_series(1, 30) g
+K: alter table t set (distribute_by = k, partitions = 4)
+select count(distinct ctid) from t
+update t set v = 1 where ctid in (select ctid from t limit 5 for update skip locked)
+delete from t where ctid = (select ctid from t where k = 3 limit 1) returning k
+B: delete from t where ctid not in (select min(ctid) from t group by k)
+update t set k = k + 100 where ctid = any (array(select ctid from t order by k limit 3)) returning k
+select k from t where ctid = (select ctid from t where k = 7) for update
+select k from t

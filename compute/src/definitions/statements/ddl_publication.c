@@ -13,6 +13,7 @@
 
 #include "base/caught.h"
 #include "definitions/statements/ddl_publication.h"
+#include "table/part.h"
 #include "table/table_shape.h"
 
 static void
@@ -40,7 +41,7 @@ published_in(List *objects)
 		const PublicationTable *table = lfirst_node(PublicationObjSpec, cell)->pubtable;
 		Oid relid = table == NULL ? InvalidOid : RangeVarGetRelid(table->relation, NoLock, true);
 
-		found.sharded = found.sharded || (OidIsValid(relid) && kluster_is_sharded(relid));
+		found.sharded = found.sharded || (OidIsValid(relid) && kluster_is_sharded(relid)) || kluster_is_distributed(relid);
 		found.groups = found.groups || table == NULL || get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE;
 	}
 	return found;
@@ -79,7 +80,7 @@ kluster_define_publication(Node *statement, void (*execute)(const void *argument
 	}
 	PG_CATCH();
 	{
-		/* PostgreSQL refuses foreign tables with this code, after it has checked privileges and the publication. */
+		/* PostgreSQL refuses foreign tables, and filters for partitioned ones, with this code, after it has checked privileges and the publication. */
 		if (!published.sharded || geterrcode() != ERRCODE_INVALID_PARAMETER_VALUE)
 			PG_RE_THROW();
 		MemoryContextSwitchTo(caller);

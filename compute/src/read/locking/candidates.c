@@ -97,14 +97,16 @@ kluster_with_attempt(KlusterCandidates *candidates, const char *sql)
 
 /* NULL if a part is NULL, which only a table that a user has mapped can have. */
 static char *
-key_of(KlusterRowLocker *locker, TupleTableSlot *slot)
+key_of(const KlusterCandidates *candidates, TupleTableSlot *slot)
 {
+	KlusterRowLocker *locker = candidates->locker;
 	StringInfoData key;
 	ListCell *cell;
 
 	initStringInfo(&key);
 	if (locker->key_numbers == NIL)
-		appendStringInfo(&key, UINT64_FORMAT, kluster_row_number(&slot->tts_tid));
+		appendStringInfo(&key, UINT64_FORMAT,
+						 kluster_row_number(&slot->tts_tid) - candidates->scan->first_ctid);
 	foreach(cell, locker->key_numbers)
 	{
 		bool is_null;
@@ -122,7 +124,7 @@ kluster_note_candidate(KlusterCandidates *candidates, TupleTableSlot *slot, char
 					   const unsigned long *lengths)
 {
 	const KlusterScan *scan = candidates->scan;
-	KlusterFoundRow row = {.key = key_of(candidates->locker, slot),
+	KlusterFoundRow row = {.key = key_of(candidates, slot),
 						   .digest =
 							   kluster_digest_fields(candidates->locker, values, lengths, scan->fields)};
 	uint64 number = kluster_row_number(&slot->tts_tid);
