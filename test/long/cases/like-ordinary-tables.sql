@@ -114,3 +114,10 @@ B: delete from t where ctid not in (select min(ctid) from t group by k)
 update t set k = k + 100 where ctid = any (array(select ctid from t order by k limit 3)) returning k
 select k from t where ctid = (select ctid from t where k = 7) for update
 select k from t
+
+-- case: key-from-index-with-new-type
+create table t (id int); insert into t values (1), (2); create unique index ready on t (id)
+K: alter table t set (distribute_by = id, partitions = 2)
+alter table t add primary key using index ready, alter id type bigint
+B: select conname, pg_get_constraintdef(oid) from pg_constraint where conrelid = 't'::regclass
+B: insert into t values (2)

@@ -37,16 +37,23 @@ defines_columns(const AlterTableStmt *statement)
 		   kluster_has_command(statement->cmds, AT_AddColumn);
 }
 
-static bool
-promotes_index(const AlterTableStmt *statement)
+static List *
+promotions_in(const AlterTableStmt *statement)
 {
+	List *promotions = NIL;
 	ListCell *cell;
 
 	foreach(cell, statement->cmds)
 		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_AddConstraint &&
 			castNode(Constraint, lfirst_node(AlterTableCmd, cell)->def)->indexname != NULL)
-			return true;
-	return false;
+			promotions = lappend(promotions, lfirst(cell));
+	return promotions;
+}
+
+AlterTableStmt *
+kluster_take_promotions(AlterTableStmt *statement)
+{
+	return take(statement, promotions_in(statement));
 }
 
 static bool
@@ -76,7 +83,7 @@ kluster_take_drops(Oid relid, AlterTableStmt *statement)
 	foreach(cell, statement->cmds)
 		if (drops_foreign_key(relid, lfirst(cell)) ||
 			(is_drop(lfirst(cell)) &&
-			 (defines_columns(statement) || promotes_index(statement) ||
+			 (defines_columns(statement) || promotions_in(statement) != NIL ||
 			  kluster_has_command(statement->cmds, AT_AddOf)) &&
 			 kluster_follows_postgres()))
 			drops = lappend(drops, lfirst(cell));

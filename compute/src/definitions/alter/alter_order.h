@@ -25,4 +25,7 @@ extern AlterTableStmt *kluster_take_types(AlterTableStmt *statement);
 /* Defaults and identities for new columns. Existing rows get the default of ADD COLUMN. */
 extern AlterTableStmt *kluster_take_later_defaults(AlterTableStmt *statement);
 
+/* ADD CONSTRAINT ... USING INDEX, which must find its index before a change of type sets it aside. */
+extern AlterTableStmt *kluster_take_promotions(AlterTableStmt *statement);
+
 #endif

@@ -1005,7 +1005,10 @@ kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, Kl
 	alteration.marks = kluster_take_marks(statement);
 	later = kluster_take_later_defaults(statement);
 	if (alteration.hides_kind)
+	{
+		execute_commands(&alteration, kluster_take_promotions(statement));
 		change_types_as_foreign(&alteration, kluster_take_types(statement));
+	}
 	execute_commands(&alteration, statement);
 	check_added_columns(&alteration);
 	if (kluster_has_command(statement->cmds, AT_ChangeOwner))

@@ -41,7 +41,8 @@ published_in(List *objects)
 		const PublicationTable *table = lfirst_node(PublicationObjSpec, cell)->pubtable;
 		Oid relid = table == NULL ? InvalidOid : RangeVarGetRelid(table->relation, NoLock, true);
 
-		found.sharded = found.sharded || (OidIsValid(relid) && kluster_is_sharded(relid)) || kluster_is_distributed(relid);
+		found.sharded = found.sharded || (OidIsValid(relid) && kluster_is_sharded(relid)) ||
+						kluster_is_distributed(relid);
 		found.groups = found.groups || table == NULL || get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE;
 	}
 	return found;
