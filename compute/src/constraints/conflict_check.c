@@ -369,15 +369,17 @@ raise_violation(const Portion *portion, int number)
 					errtableconstraint(relation, RelationGetRelationName(index))));
 }
 
+/* The violation is searched once more, because whoever has just ended may have removed it. */
 static bool
-is_settled(KlusterConflictCheck *check, const KlusterIndexRow *row)
+is_settled(KlusterConflictCheck *check, int first, int number)
 {
+	Portion again = portion_at(check, first);
 	ListCell *cell;
 
 	foreach(cell, check->searched_places)
-		if (!kluster_are_candidates_settled(search_of(check, lfirst(cell)), row, 1))
+		if (!kluster_are_candidates_settled(search_of(check, lfirst(cell)), &again.rows[number], 0))
 			return false;
-	return true;
+	return find_violation(&again, "") == number;
 }
 
 /* Without `locking`, it raises no error for a row that another transaction may be removing. */
@@ -395,7 +397,7 @@ is_violated(const KlusterKeyCheck *key_check, const char *locking, bool raises)
 		Portion portion = portion_at(check, first);
 
 		found = find_violation(&portion, locking);
-		if (found >= 0 && raises && (*locking != '\0' || is_settled(check, &portion.rows[found])))
+		if (found >= 0 && raises && (*locking != '\0' || is_settled(check, first, found)))
 			raise_violation(&portion, found);
 		first += portion.count;
 		MemoryContextReset(scratch);
@@ -712,14 +714,17 @@ kluster_find_in_partition(KlusterConflictCheck *check, Oid index, const KlusterI
 }
 
 TupleTableSlot *
-kluster_find_settled(KlusterConflictCheck *check, Oid index, const KlusterIndexRow *row, bool reads_all)
+kluster_find_settled(KlusterConflictCheck *check, Oid index, const KlusterIndexRow *row, bool reads_all,
+					 int waits)
 {
-	TupleTableSlot *found = kluster_find_in_partition(check, index, row, "", reads_all);
 	const KlusterRows *rows = &check->found;
+	TupleTableSlot *found;
 
-	if (found == NULL || !kluster_are_candidates_settled(place_of(check, index, reads_all)->search, row, 1))
+	/* First, because a row that is found earlier may be deleted by then. */
+	if (!kluster_are_candidates_settled(search_of(check, place_of(check, index, reads_all)), row, waits))
 		return NULL;
-	if (kluster_uses_snapshots())
+	found = kluster_find_in_partition(check, index, row, "", reads_all);
+	if (found != NULL && kluster_uses_snapshots())
 		kluster_before_read(
 			&(KlusterRead){rows->shard,
 						   psprintf("SELECT " KLUSTER_BIRTH ", " KLUSTER_ROW_VERSION " FROM %s WHERE %s",

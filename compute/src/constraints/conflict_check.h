@@ -55,9 +55,9 @@ kluster_find_in_partition(KlusterConflictCheck *check, Oid index, const KlusterI
 /* Right after that has found a row: raises the error if the transaction has a snapshot, and the row has changed since. */
 extern void kluster_require_found_in_snapshot(const KlusterConflictCheck *check);
 
-/* Like kluster_find_in_partition(), for a row that the transaction sees as it is, and nobody else is writing. No lock makes it wait. */
-extern TupleTableSlot *
-kluster_find_settled(KlusterConflictCheck *check, Oid index, const KlusterIndexRow *row, bool reads_all);
+/* Like kluster_find_in_partition(), for a row that the transaction sees as it is, and nobody else is writing. `waits`: for so many writers at most. */
+extern TupleTableSlot *kluster_find_settled(KlusterConflictCheck *check, Oid index,
+											const KlusterIndexRow *row, bool reads_all, int waits);
 
 /* Raises the error if an added value conflicts with such a row. */
 extern void kluster_refuse_settled_conflicts(KlusterConflictCheck *check);

@@ -12,8 +12,8 @@
 #include "constraints/conflict_search.h"
 #include "constraints/key_text.h"
 #include "index/index_column.h"
+#include "read/locking/key_wait.h"
 #include "remote/connection.h"
-#include "remote/statements/metadata.h"
 #include "table/exclusion.h"
 #include "table/keys/key_form.h"
 #include "table/keys/overflow.h"
@@ -29,6 +29,9 @@
 #define BY_SORT_KEY_AT_ONCE 200
 #define BY_SPAN_AT_ONCE 20
 #define WITHOUT_INDEX_AT_ONCE 100000
+
+/* Without an index, all rows are candidates. */
+#define MOST_COMPARED 1000
 
 /* A column in the result. */
 typedef struct Field
@@ -315,22 +318,68 @@ kluster_append_conflict_rows(StringInfo sql, KlusterConflictSearch *search, cons
 		append_by_columns(sql, search, rows, count);
 }
 
-bool
-kluster_are_candidates_settled(KlusterConflictSearch *search, const KlusterIndexRow *rows, int count)
+/* Returns KlusterFoundRows. */
+static List *
+read_stamps(KlusterRowLocker *locker, KlusterConnection *connection, const char *sql)
 {
+	KlusterResult *result = kluster_query(connection, sql);
+	List *rows = NIL;
+	char **values;
+	unsigned long *lengths;
+
+	while (kluster_fetch(result, &values, &lengths))
+	{
+		KlusterFoundRow row = kluster_read_identity(locker, values, lengths);
+
+		rows = lappend(rows, memcpy(palloc(sizeof(row)), &row, sizeof(row)));
+	}
+	kluster_close(result);
+	return rows;
+}
+
+/* Both lists have the same order. Returns the rows at the first place where they differ. */
+static List *
+first_difference(const List *seen, const List *newest)
+{
+	for (int i = 0; i < Max(list_length(seen), list_length(newest)); i++)
+	{
+		KlusterFoundRow *one = i < list_length(seen) ? list_nth(seen, i) : NULL;
+		KlusterFoundRow *other = i < list_length(newest) ? list_nth(newest, i) : NULL;
+
+		if (one == NULL || other == NULL)
+			return list_make1(one == NULL ? other : one);
+		if (one->birth != other->birth || one->version != other->version)
+			return list_make2(one, other);
+	}
+	return NIL;
+}
+
+bool
+kluster_are_candidates_settled(KlusterConflictSearch *search, const KlusterIndexRow *row, int waits)
+{
+	KlusterRowLocker *locker;
 	StringInfoData sql;
-	const char *seen;
 
 	if (!search->has_stamps)
 		return false;
+	locker = kluster_row_locker(search->relid, kluster_identifier(kluster_table(search->relid)->table),
+								LCS_FORSHARE);
 	initStringInfo(&sql);
-	appendStringInfoString(&sql, "SELECT CONCAT_WS(' ', COUNT(*), SUM(" KLUSTER_BIRTH
-								 "), SUM(" KLUSTER_ROW_VERSION "))");
-	kluster_append_conflict_rows(&sql, search, rows, count);
-	seen = kluster_value(kluster_connection_for(search->relid, search->shard, KLUSTER_READ), sql.data);
-	return strcmp(seen, kluster_value(kluster_ddl_connection(search->shard),
-									  psprintf("SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; %s",
-											   sql.data))) == 0;
+	appendStringInfo(&sql, "SELECT %s", kluster_identity_fields(locker));
+	kluster_append_conflict_rows(&sql, search, row, 1);
+	appendStringInfo(&sql, " LIMIT %d", MOST_COMPARED);
+	for (;; waits--)
+	{
+		List *seen =
+			read_stamps(locker, kluster_connection_for(search->relid, search->shard, KLUSTER_READ), sql.data);
+		List *written = first_difference(
+			seen, read_stamps(locker, kluster_ddl_connection(search->shard),
+							  psprintf("SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; %s", sql.data)));
+
+		if (written == NIL || waits == 0)
+			return written == NIL && list_length(seen) < MOST_COMPARED;
+		kluster_await_writers(locker, written);
+	}
 }
 
 void

@@ -44,8 +44,11 @@ extern TupleTableSlot *kluster_next_conflict_candidate(KlusterConflictSearch *se
 /* The MySQL condition that identifies this row. */
 extern char *kluster_candidate_condition(const KlusterConflictSearch *search);
 
-/* Does the transaction see the newest versions of the rows that such a search reads, and is nobody else writing them? Takes no lock. */
+/*
+ * Does the transaction see the newest versions of the rows that a search for this one reads, and is nobody else writing them? It waits for up
+ * to `waits` writers, and keeps no lock.
+ */
 extern bool
-kluster_are_candidates_settled(KlusterConflictSearch *search, const KlusterIndexRow *rows, int count);
+kluster_are_candidates_settled(KlusterConflictSearch *search, const KlusterIndexRow *row, int waits);
 
 #endif

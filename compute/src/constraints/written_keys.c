@@ -10,9 +10,6 @@
 #include "constraints/global_probe.h"
 #include "constraints/written_keys.h"
 
-/* A statement keeps about this number of values in memory, unless it stores duplicates. */
-#define MANY_VALUES 10000
-
 static KlusterWrittenKey *
 begin(Relation relation, KlusterDeferrableKey *key)
 {
@@ -266,19 +263,19 @@ clear(KlusterWrittenKey *written)
 }
 
 List *
-kluster_crowded_keys(const List *keys)
+kluster_undecided_keys(const List *keys, int least)
 {
-	List *crowded = NIL;
+	List *undecided = NIL;
 	const ListCell *cell;
 
 	foreach(cell, keys)
 	{
 		const KlusterWrittenKey *written = lfirst(cell);
 
-		if (written->count >= MANY_VALUES && !written->has_duplicates)
-			crowded = lappend(crowded, lfirst(cell));
+		if (written->count >= least && !written->has_duplicates)
+			undecided = lappend(undecided, lfirst(cell));
 	}
-	return crowded;
+	return undecided;
 }
 
 void

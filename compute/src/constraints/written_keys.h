@@ -49,10 +49,10 @@ extern bool kluster_probe_written_keys(const List *keys);
 /* After that probe: waits for such transactions. */
 extern void kluster_await_key_writers(const List *keys);
 
-/* The keys with so many values that those which are unique already should be forgotten. */
-extern List *kluster_crowded_keys(const List *keys);
+/* The keys with at least so many values, among which no duplicate was found yet. */
+extern List *kluster_undecided_keys(const List *keys, int least);
 
-/* Forgets them, after their probe. */
+/* After their probe: forgets the values of those that are unique already. */
 extern void kluster_forget_unique_keys(const List *keys);
 
 /*

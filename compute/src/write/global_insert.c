@@ -22,6 +22,9 @@
 /* Above READ COMMITTED a probe also meets the locks of its own transaction, which do not go away. */
 #define MOST_ISOLATED_ATTEMPTS 3
 
+/* After so many writers in a row, DO NOTHING waits with a lock. */
+#define MOST_WAITS 3
+
 /* In µs. Both of two sessions can give way, and must not come back together. The limit grows with each attempt. */
 #define PAUSE 500
 
@@ -40,10 +43,10 @@ is_arbiter(const KlusterModify *modify, const KlusterDeferrableKey *key)
 }
 
 static bool
-has_one_row(const KlusterModify *modify, const ModifyTable *plan)
+has_one_row(const ModifyTable *plan)
 {
 	return plan != NULL && plan->operation == CMD_INSERT && IsA(outerPlan(plan), Result) &&
-		   outerPlan(outerPlan(plan)) == NULL && !modify->estate->es_plannedstmt->hasModifyingCTE;
+		   outerPlan(outerPlan(plan)) == NULL;
 }
 
 void
@@ -51,7 +54,7 @@ kluster_prepare_global_keys(KlusterModify *modify, const ModifyTable *plan)
 {
 	/* COPY runs its AFTER triggers before it tells of its end. */
 	bool settles =
-		(modify->conflicts != NULL || has_one_row(modify, plan) || (plan == NULL && modify->has_triggers)) &&
+		(modify->conflicts != NULL || has_one_row(plan) || (plan == NULL && modify->has_triggers)) &&
 		modify->table->shard != KLUSTER_ALL_SHARDS;
 	int arbiters = 0;
 	ListCell *cell;
@@ -103,6 +106,7 @@ probe(const KlusterModify *modify, TupleTableSlot *row, bool only_arbiters, cons
 static TupleTableSlot *
 read_rival(const KlusterModify *modify, const Search *search, const char *locking)
 {
+	bool skips = modify->upsert == NULL && is_arbiter(modify, search->written->key);
 	bool reads_all = modify->upsert != NULL && is_arbiter(modify, search->written->key);
 	ListCell *cell;
 
@@ -111,8 +115,9 @@ read_rival(const KlusterModify *modify, const Search *search, const char *lockin
 		KlusterConflictCheck *check = search->written->check;
 		const KlusterIndexRow *row = linitial(search->probe.rows);
 		TupleTableSlot *found =
-			locking == NULL ? kluster_find_settled(check, lfirst_oid(cell), row, reads_all)
-							: kluster_find_in_partition(check, lfirst_oid(cell), row, locking, reads_all);
+			locking == NULL
+				? kluster_find_settled(check, lfirst_oid(cell), row, reads_all, skips ? MOST_WAITS : 0)
+				: kluster_find_in_partition(check, lfirst_oid(cell), row, locking, reads_all);
 
 		if (found != NULL)
 			return found;

@@ -591,6 +591,7 @@ store_single(KlusterModify *modify, TupleTableSlot *row, uint64 (*send)(KlusterM
 	if (modify->settled_keys == NIL || modify->defers)
 		return send(modify, row);
 	caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
+	kluster_check_upserted_keys(modify);
 	modify->is_revocable = true;
 	do
 		stored = send(modify, row);

@@ -338,7 +338,7 @@ note_key_change(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *af
 	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
 
 	if (!kluster_has_inner_changes(modify))
-		kluster_note_key_change(modify->estate, modify->written_keys, target->ri_oldTupleSlot, after,
+		kluster_note_key_change(&modify->owner->ps, modify->written_keys, target->ri_oldTupleSlot, after,
 								KLUSTER_ORDER_OF_VALUES |
 									(kluster_is_referenced(modify->references) ? KLUSTER_REAL_ORDER : 0));
 	MemoryContextSwitchTo(caller);

@@ -19,6 +19,10 @@
 #include "write/pending.h"
 #include "constraints/deferred_key.h"
 #include "constraints/reference_log.h"
+#include "write/sending/journal.h"
+
+/* A statement keeps about this number of values in memory, unless it stores duplicates. */
+#define MANY_VALUES 10000
 
 /*
  * The tables of all running statements that collect rows, or get other values in deferrable keys. Tables with collected
@@ -172,11 +176,43 @@ kluster_await_rows(EState *estate)
 	}
 }
 
+static void
+check_early(KlusterModify *modify, const List *keys)
+{
+	MemoryContext caller = MemoryContextSwitchTo(modify->scratch);
+
+	kluster_probe_in_turn(modify->estate, keys, false);
+	kluster_forget_unique_keys(keys);
+	MemoryContextSwitchTo(caller);
+	MemoryContextReset(modify->scratch);
+}
+
+void
+kluster_check_upserted_keys(KlusterModify *modify)
+{
+	List *keys = NIL;
+	dlist_iter at;
+
+	if (!kluster_has_journal(modify->estate))
+		return;
+	dlist_foreach(at, &kept)
+	{
+		const KlusterModify *other = dlist_container(KlusterModify, link, at.cur);
+
+		if (other->owner == modify->owner && other->upsert != NULL)
+			keys = list_concat(keys, kluster_undecided_keys(other->written_keys, 1));
+	}
+	if (keys == NIL)
+		return;
+	kluster_await_rows(modify->estate);
+	check_early(modify, keys);
+	list_free(keys);
+}
+
 void
 kluster_limit_written_keys(KlusterModify *modify)
 {
-	List *keys = modify->defers ? NIL : kluster_crowded_keys(modify->written_keys);
-	MemoryContext caller;
+	List *keys = modify->defers ? NIL : kluster_undecided_keys(modify->written_keys, MANY_VALUES);
 
 	if (keys == NIL)
 		return;
@@ -184,11 +220,7 @@ kluster_limit_written_keys(KlusterModify *modify)
 		kluster_send_waiting(modify->estate, modify);
 	kluster_await_change(modify->table->shard);
 	modify->unanswered = false;
-	caller = MemoryContextSwitchTo(modify->scratch);
-	kluster_probe_in_turn(modify->estate, keys, false);
-	kluster_forget_unique_keys(keys);
-	MemoryContextSwitchTo(caller);
-	MemoryContextReset(modify->scratch);
+	check_early(modify, keys);
 }
 
 void

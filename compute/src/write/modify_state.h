@@ -164,6 +164,9 @@ extern void kluster_send_collected(EState *estate);
 /* Checks and forgets the written values of keys if they are many. A long statement would otherwise keep all until its end. */
 extern void kluster_limit_written_keys(KlusterModify *modify);
 
+/* The same for the rows that an upsert has updated and sent, before a new row ends their journal (sending/journal.h). */
+extern void kluster_check_upserted_keys(KlusterModify *modify);
+
 /* Waits until the shards have stored the rows that the statement has sent. */
 extern void kluster_await_rows(EState *estate);
 

@@ -283,8 +283,9 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 	if (modify->proposal != NULL && kluster_is_stored_later(modify->proposal, after))
 		raise_second_time();
 	/* Its rows have an order, that of the proposals. */
-	kluster_note_key_change(modify->estate, kluster_has_inner_changes(modify) ? NIL : modify->written_keys,
-							set->oc_Existing, after, KLUSTER_REAL_ORDER);
+	kluster_note_key_change(&modify->owner->ps,
+							kluster_has_inner_changes(modify) ? NIL : modify->written_keys, set->oc_Existing,
+							after, KLUSTER_REAL_ORDER);
 	collect_update(modify, existing, set->oc_Existing, after, destination);
 	if (destination.part != NULL)
 		kluster_return_from(modify, target, RelationGetRelid(destination.part->ri_RelationDesc));

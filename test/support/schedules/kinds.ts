@@ -1,3 +1,4 @@
+import { distributesBy } from '../compute-engines.ts';
 import type { Schedule } from './generator.ts';
 import { cancel, waits, type Answer, type Event } from './side.ts';
 import { hasDeadlock } from './stage.ts';
@@ -106,6 +107,11 @@ const knownKinds: Readonly<Record<string, (symptom: Symptom) => boolean>> = {
     meetsLock(symptom) &&
     symptom.others.some((other) => other.at(-1)?.answer === waits),
   'a row that moves within its distributed table locks its parent': inSeeds(632),
+  'a change of the distribution column locks like a change of a key': (symptom) =>
+    distributesBy === 'last' &&
+    [...symptom.before, symptom.found].some(({ text }) => /\bset (?:.*, )?n = /.test(text)) &&
+    (meetsLock(symptom) ||
+      (symptom.statement.includes('for key share') && symptom.cluster.text === 'ERROR 40001')),
   'a statement locks rows before their turn': inSeeds(2196, 3906),
   'with a snapshot, FOR KEY SHARE takes an update for a conflict only if it has waited': inSeeds(2004, 4730),
   '40001 for a read after the reuse of a primary key of the snapshot': ({ cluster }) =>

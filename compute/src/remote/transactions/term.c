@@ -14,6 +14,7 @@
 #include "base/shared_memory.h"
 #include "remote/connections/failure.h"
 #include "remote/connections/state.h"
+#include "remote/connections/wire.h"
 #include "remote/statements/contention.h"
 #include "remote/statements/metadata.h"
 #include "remote/statements/statement.h"
@@ -210,35 +211,51 @@ require_primary(const Server *server)
 static bool
 has_term(KlusterConnection *writer, uint64 term)
 {
-	/* Above READ COMMITTED, the branch would read an old row or keep it locked. */
-	KlusterConnection *connection =
-		IsolationUsesXactSnapshot() ? kluster_ddl_connection(writer->key.shard) : writer;
+	char *sql = psprintf("SELECT COUNT(*) FROM " TERM_TABLE " WHERE id = 1 AND term = " UINT64_FORMAT, term);
+	KlusterConnection *connection;
 
-	return kluster_execute_unless(connection,
-								  psprintf("SELECT COUNT(*) FROM " TERM_TABLE
-										   " WHERE id = 1 AND term = " UINT64_FORMAT,
-										   term),
-								  NULL, lacks_table) &&
-		   connection->truths == 1;
+	/* A prepared branch has left its session. After any failure, the shard is asked in the slower way. */
+	if (writer->prepared == KLUSTER_PREPARED)
+		return kluster_try_execute(writer, sql, 0) && writer->truths == 1;
+
+	/* Above READ COMMITTED, the branch would read an old row or keep it locked. */
+	connection = IsolationUsesXactSnapshot() ? kluster_ddl_connection(writer->key.shard) : writer;
+	return kluster_execute_unless(connection, sql, NULL, lacks_table) && connection->truths == 1;
+}
+
+static List *
+shards_with(const List *writers)
+{
+	List *shards = NIL;
+	const ListCell *cell;
+
+	foreach(cell, writers)
+		shards = lappend_oid(shards, ((const KlusterConnection *) lfirst(cell))->key.shard);
+	foreach(cell, relied)
+		shards = list_append_unique_oid(shards, ((const Server *) lfirst(cell))->shard);
+	return shards;
+}
+
+void
+kluster_announce_terms(const List *writers)
+{
+	List *shards = shards_with(writers);
+
+	if (writers != NIL && list_length(shards) > 1)
+		(void) agree(shards, false);
 }
 
 void
 kluster_confirm_terms(const List *writers)
 {
-	List *shards = NIL;
+	List *shards = shards_with(writers);
 	const ListCell *cell;
-	uint64 term;
 
-	if (writers == NIL || (relied == NIL && list_length(writers) == 1))
+	if (writers == NIL)
 		return;
-	foreach(cell, writers)
-		shards = lappend_oid(shards, ((const KlusterConnection *) lfirst(cell))->key.shard);
-	foreach(cell, relied)
-		shards = list_append_unique_oid(shards, ((const Server *) lfirst(cell))->shard);
-	term = list_length(shards) > 1 ? agree(shards, false) : 0;
 	foreach(cell, list_length(shards) > list_length(writers) ? writers : NIL)
-		if (!has_term(lfirst(cell), term))
-			term = agree(shards, true);
+		if (!has_term(lfirst(cell), agree(shards, false)))
+			(void) agree(shards, true);
 
 	/* Last, because the terms are those of the present primaries. */
 	foreach(cell, relied)

@@ -25,7 +25,13 @@ extern uint64 kluster_agree_on_term(const List *shards);
 /* The transaction may commit only if this server has the newest rows of its shard. Sends nothing. */
 extern void kluster_rely_on(const KlusterConnection *connection);
 
-/* Before the commit of these connections, which have changed rows. Raises an error if a server on which the transaction relies was replaced. */
+/* Before a commit releases any lock. `writers`: the connections that have changed rows. */
+extern void kluster_announce_terms(const List *writers);
+
+/*
+ * Raises an error if a server on which the transaction relies was replaced. With two phases it comes between them, because a search for
+ * referencing rows waits only for prepared ones.
+ */
 extern void kluster_confirm_terms(const List *writers);
 
 /* Requests shared memory; called once when the module is loaded. */

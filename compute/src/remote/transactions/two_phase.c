@@ -225,6 +225,7 @@ prepare_all(List *writers)
 	kluster_fault("before_prepare");
 	prepare_together(changing);
 	prepare_together(list_difference_ptr(writers, changing));
+	kluster_confirm_terms(changing);
 	kluster_fault("after_prepare");
 }
 
@@ -413,7 +414,7 @@ commit_definitions(const KlusterLogTransaction *ddl)
 
 /* A branch without changes needs no acknowledgement, so a former primary would commit it. */
 static void
-confirm_primaries(const Participants *participants)
+note_reliance(const Participants *participants)
 {
 	List *changing = with_changes(participants->writers);
 	ListCell *cell;
@@ -427,7 +428,7 @@ confirm_primaries(const Participants *participants)
 		if (reader->has_read_locks || (IsolationIsSerializable() && (reader->used || !reader->has_snapshot)))
 			kluster_rely_on(reader);
 	}
-	kluster_confirm_terms(changing);
+	kluster_announce_terms(changing);
 }
 
 void
@@ -440,10 +441,13 @@ kluster_commit_shards(const KlusterLogTransaction *ddl)
 	kluster_each_connection(collect, &participants);
 	foreach(cell, participants.readers)
 		end_reader(lfirst(cell));
-	confirm_primaries(&participants);
+	note_reliance(&participants);
 	if (list_length(participants.writers) == 1 && ddl == NULL &&
 		(participants.readers == NIL || !kluster_commits_through_gate()))
+	{
+		kluster_confirm_terms(with_changes(participants.writers));
 		commit_in_one_phase(linitial(participants.writers));
+	}
 	else if (participants.writers != NIL)
 		commit_in_two_phases(participants.writers, ddl);
 	else if (ddl != NULL)

@@ -22,7 +22,13 @@
 #define GIVES_UP 1
 #define TAKES_IN_TURN 2	   /* so it must have been given up before */
 #define TAKES_FROM_BELOW 4 /* so no row of the statement may have had it */
-#define DEED_BITS 3
+#define TAKES 8
+
+/* Behind the value, an entry has its turn, the part of the statement, and the deeds. */
+#define TURN 0
+#define PART 1
+#define DEEDS 2
+#define NUMBERS 3
 
 typedef struct Order
 {
@@ -30,8 +36,8 @@ typedef struct Order
 	const EState *estate;
 	const KlusterWrittenKey *written; /* in any partition */
 	int width;						  /* of the key */
-	TupleTableSlot *entry;			  /* a value, and one number with the turn and the deeds */
-	Tuplesortstate *entries;		  /* NULL: they are checked */
+	TupleTableSlot *entry;
+	Tuplesortstate *entries; /* NULL: they are checked */
 	int64 turns;
 	MemoryContextCallback forget;
 } Order;
@@ -50,7 +56,7 @@ begin_sort(Order *order)
 	Relation index = index_open(order->written->key->index, AccessShareLock);
 	Relation table = table_open(index->rd_index->indrelid, NoLock);
 	TupleDesc key = kluster_index_row_type(table, index);
-	TupleDesc entry = CreateTemplateTupleDesc(key->natts + 1);
+	TupleDesc entry = CreateTemplateTupleDesc(key->natts + NUMBERS);
 	AttrNumber columns[INDEX_MAX_KEYS + 1];
 	Oid operators[INDEX_MAX_KEYS + 1];
 	Oid collations[INDEX_MAX_KEYS + 1] = {InvalidOid};
@@ -65,12 +71,13 @@ begin_sort(Order *order)
 		collations[i] = index->rd_indcollation[i];
 		TupleDescCopyEntry(entry, columns[i], key, columns[i]);
 	}
-	columns[order->width] = (AttrNumber) entry->natts;
+	columns[order->width] = (AttrNumber) (order->width + TURN + 1);
 	operators[order->width] = Int8LessOperator;
-	TupleDescInitEntry(entry, columns[order->width], NULL, INT8OID, -1, 0);
+	for (int i = order->width; i < entry->natts; i++)
+		TupleDescInitEntry(entry, (AttrNumber) (i + 1), NULL, INT8OID, -1, 0);
 	order->entry = MakeSingleTupleTableSlot(entry, &TTSOpsMinimalTuple);
-	order->entries = tuplesort_begin_heap(entry, entry->natts, columns, operators, collations, nulls_first,
-										  work_mem, NULL, TUPLESORT_NONE);
+	order->entries = tuplesort_begin_heap(entry, order->width + 1, columns, operators, collations,
+										  nulls_first, work_mem, NULL, TUPLESORT_NONE);
 	table_close(table, NoLock);
 	index_close(index, AccessShareLock);
 }
@@ -100,37 +107,40 @@ order_of(EState *estate, const KlusterWrittenKey *written)
 }
 
 static void
-add_entry(Order *order, const KlusterIndexRow *value, int deeds)
+add_entry(const PlanState *part, const KlusterWrittenKey *written, const KlusterIndexRow *value, int deeds)
 {
+	Order *order = order_of(part->state, written);
 	TupleTableSlot *entry = ExecClearTuple(order->entry);
 
 	memcpy(entry->tts_values, value->values, sizeof(Datum) * order->width);
 	memcpy(entry->tts_isnull, value->nulls, sizeof(bool) * order->width);
-	entry->tts_values[order->width] = Int64GetDatum(order->turns++ << DEED_BITS | deeds);
-	entry->tts_isnull[order->width] = false;
+	entry->tts_values[order->width + TURN] = Int64GetDatum(order->turns++);
+	entry->tts_values[order->width + PART] = Int64GetDatum(part->plan->plan_node_id);
+	entry->tts_values[order->width + DEEDS] = Int64GetDatum(deeds);
+	memset(entry->tts_isnull + order->width, false, sizeof(bool) * NUMBERS);
 	tuplesort_puttupleslot(order->entries, ExecStoreVirtualTuple(entry));
 }
 
 static void
-note_change(EState *estate, const KlusterWrittenKey *written, TupleTableSlot *before, TupleTableSlot *after,
-			int orders)
+note_change(const PlanState *part, const KlusterWrittenKey *written, TupleTableSlot *before,
+			TupleTableSlot *after, int orders)
 {
 	const KlusterIndexRow *former = kluster_values_in_index(written->check, before);
 	const KlusterIndexRow *present = kluster_values_in_index(written->check, after);
 	int direction =
 		former == NULL || present == NULL ? -1 : kluster_compare_index_rows(written->check, present, former);
-	int deeds = ((orders & KLUSTER_REAL_ORDER) ? TAKES_IN_TURN : 0) |
+	int deeds = TAKES | ((orders & KLUSTER_REAL_ORDER) ? TAKES_IN_TURN : 0) |
 				((orders & KLUSTER_ORDER_OF_VALUES) && direction > 0 ? TAKES_FROM_BELOW : 0);
 
 	if (direction != 0 && former != NULL)
-		add_entry(order_of(estate, written), former, GIVES_UP);
-	if (direction != 0 && present != NULL && deeds != 0)
-		add_entry(order_of(estate, written), present, deeds);
+		add_entry(part, written, former, GIVES_UP);
+	if (direction != 0 && present != NULL)
+		add_entry(part, written, present, deeds);
 }
 
 void
-kluster_note_key_change(EState *estate, const List *keys, TupleTableSlot *before, TupleTableSlot *after,
-						int orders)
+kluster_note_key_change(const PlanState *part, const List *keys, TupleTableSlot *before,
+						TupleTableSlot *after, int orders)
 {
 	const ListCell *cell;
 
@@ -140,7 +150,7 @@ kluster_note_key_change(EState *estate, const List *keys, TupleTableSlot *before
 
 		/* The values of an exclusion constraint have no order. */
 		if (OidIsValid(written->key->global) && !written->key->deferrable && !written->key->excludes)
-			note_change(estate, written, before, after, orders);
+			note_change(part, written, before, after, orders);
 	}
 }
 
@@ -159,6 +169,7 @@ check_entries(const Order *order, MemoryContext scratch)
 {
 	const KlusterIndexRow value = {order->entry->tts_values, order->entry->tts_isnull};
 	const KlusterIndexRow *last = NULL;
+	int64 part = 0;
 	int earlier = 0;
 
 	tuplesort_performsort(order->entries);
@@ -168,13 +179,18 @@ check_entries(const Order *order, MemoryContext scratch)
 
 		CHECK_FOR_INTERRUPTS();
 		slot_getallattrs(order->entry);
-		deeds = (int) (DatumGetInt64(value.values[order->width]) & ((1 << DEED_BITS) - 1));
+		deeds = (int) DatumGetInt64(value.values[order->width + DEEDS]);
 		if (last == NULL || kluster_compare_index_rows(order->written->check, last, &value) != 0)
 		{
 			MemoryContextReset(scratch);
 			last = kluster_copy_index_row(order->written->check, &value);
 			earlier = 0;
 		}
+
+		/* Between the parts of a statement, the real order counts. */
+		if (part != DatumGetInt64(value.values[order->width + PART]))
+			earlier = (earlier & TAKES) ? TAKES | TAKES_IN_TURN : 0;
+		part = DatumGetInt64(value.values[order->width + PART]);
 		if (((deeds & GIVES_UP) && (earlier & (TAKES_IN_TURN | TAKES_FROM_BELOW))) ||
 			((deeds & TAKES_FROM_BELOW) && (earlier & GIVES_UP)))
 			raise_duplicate(order->written, &value);

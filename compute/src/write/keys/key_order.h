@@ -17,7 +17,7 @@
 #define KLUSTER_ORDER_OF_VALUES 2
 
 /* `keys`: KlusterWrittenKeys of the table. Needs a memory context for one row. */
-extern void kluster_note_key_change(EState *estate, const List *keys, TupleTableSlot *before,
+extern void kluster_note_key_change(const PlanState *part, const List *keys, TupleTableSlot *before,
 									TupleTableSlot *after, int orders);
 
 /* At the end of the statement: raises the error for a duplicate. */

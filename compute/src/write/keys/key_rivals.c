@@ -8,6 +8,7 @@
 #include "miscadmin.h"
 
 #include "base/clock.h"
+#include "constraints/deferred_key.h"
 #include "constraints/written_keys.h"
 #include "write/keys/key_rivals.h"
 #include "write/sending/journal.h"
@@ -36,7 +37,9 @@ meets_writer(const List *keys, bool is_complete)
 	{
 		const KlusterWrittenKey *written = lfirst(cell);
 
-		if (kluster_searches_others(written->check) && !written->key->deferrable)
+		if (kluster_searches_others(written->check) &&
+			!(written->key->deferrable &&
+			  kluster_is_deferred_now(written->key->constraint, written->key->deferred)))
 			kluster_refuse_settled_conflicts(written->check);
 	}
 	return has_met_lock;
@@ -46,10 +49,11 @@ void
 kluster_probe_in_turn(const EState *estate, const List *keys, bool is_complete)
 {
 	int64 begun = kluster_clock();
-	bool may_give_way = true;
 
-	for (int attempt = 1; meets_writer(keys, is_complete) && may_give_way && attempt <= MOST_ATTEMPTS;
-		 attempt++)
+	/* Above READ COMMITTED a probe also meets the locks of its own transaction, which do not go away. */
+	int most = IsolationUsesXactSnapshot() ? 1 : MOST_ATTEMPTS;
+
+	for (int attempt = 1; meets_writer(keys, is_complete) && attempt <= most; attempt++)
 	{
 		const List *changes = kluster_take_back_journal(estate);
 		const ListCell *cell;
@@ -58,11 +62,7 @@ kluster_probe_in_turn(const EState *estate, const List *keys, bool is_complete)
 			break;
 		pause_at_random(kluster_clock() - begun, attempt);
 		if (kluster_probe_written_keys(keys))
-		{
 			kluster_await_key_writers(keys);
-			/* Above READ COMMITTED a probe also meets the locks of its own transaction, which do not go away. */
-			may_give_way = !IsolationUsesXactSnapshot();
-		}
 		begun = kluster_clock();
 		foreach(cell, changes)
 			kluster_replay_change(lfirst(cell));

@@ -8,13 +8,13 @@
 #include "utils/memutils.h"
 
 #include "remote/connections/footprint.h"
-#include "remote/statements/branch.h"
 #include "table/options.h"
 #include "table/table_shape.h"
 #include "write/sending/journal.h"
 
 /* InnoDB releases all locks in a rollback to a savepoint that is older than its first use. */
-#define SAVEPOINT "SELECT 1 INTO @first_read FROM " KLUSTER_FIRST_READ "; SAVEPOINT journal"
+#define SAVEPOINT \
+	"SELECT COUNT(*) INTO @first_read FROM kunlun_sysdb.cluster_info WHERE FALSE; SAVEPOINT journal"
 
 typedef struct Journal
 {
@@ -42,8 +42,8 @@ kluster_end_journal(void)
 		MemoryContextDelete(journal->context);
 }
 
-static bool
-is_open_for(const EState *estate)
+bool
+kluster_has_journal(const EState *estate)
 {
 	return journal != NULL && journal->estate == estate && journal->epoch == kluster_branch_epoch;
 }
@@ -93,7 +93,7 @@ kluster_record_change(KlusterChange *change)
 	if (journal == NULL && change->replay != KLUSTER_NEEDS_REPLAY)
 		return false;
 	fits = fits && kluster_is_managed(change->relation);
-	if (!fits || !is_open_for(change->estate) ||
+	if (!fits || !kluster_has_journal(change->estate) ||
 		MemoryContextMemAllocated(journal->context, false) > (Size) work_mem * 1024)
 		kluster_end_journal();
 	if (journal == NULL && fits && change->replay == KLUSTER_NEEDS_REPLAY)
@@ -116,7 +116,7 @@ kluster_take_back_journal(const EState *estate)
 {
 	const ListCell *cell;
 
-	if (!is_open_for(estate))
+	if (!kluster_has_journal(estate))
 		return NIL;
 	foreach(cell, journal->shards)
 		kluster_execute(kluster_connection(lfirst_oid(cell), KLUSTER_WRITE), "ROLLBACK TO SAVEPOINT journal",

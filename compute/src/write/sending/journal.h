@@ -14,6 +14,8 @@
 /* Call it once before any change is sent. Returns whether the journal has it. Sets its savepoint, if it needs one. */
 extern bool kluster_record_change(KlusterChange *change);
 
+extern bool kluster_has_journal(const EState *estate);
+
 /* Undoes the recorded changes, but keeps the locks of their existing rows. Returns these KlusterChanges; NIL if there are none. */
 extern const List *kluster_take_back_journal(const EState *estate);
 
