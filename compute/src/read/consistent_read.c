@@ -14,6 +14,7 @@
 #include "read/cursor.h"
 #include "read/deparse.h"
 #include "read/indexes/portions.h"
+#include "read/locking/lock_plan.h"
 #include "read/own_changes.h"
 #include "read/relation.h"
 #include "read/snapshot_rows.h"
@@ -158,6 +159,9 @@ begin_query(EState *estate, bool is_cursor)
 		scan->has_query_begun = true;
 		repeats |= scan->repeats;
 		locks |= scan->access != KLUSTER_READ;
+		/* It needs the result of a subquery, which may come only after a wait. */
+		locks |= !bms_is_empty(scan->node->ss.ps.plan->allParam) &&
+				 kluster_has_waiting_mark(estate->es_plannedstmt->rowMarks);
 		/* For a row that has changed, PostgreSQL runs the subqueries in its conditions again, with the same snapshot. */
 		checks_again |= scan->candidates != NULL && scan->node->ss.ps.subPlan != NIL;
 	}

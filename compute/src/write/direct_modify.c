@@ -359,7 +359,8 @@ kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 
 	if (scan == NULL || plan->returningLists != NIL ||
 		(plan->operation != CMD_UPDATE && plan->operation != CMD_DELETE) ||
-		kluster_has_transition_tables(root) || kluster_shares_table(root) || kluster_runs_code_first(root))
+		kluster_has_transition_tables(root) || kluster_shares_table(root) || kluster_runs_code_first(root) ||
+		kluster_has_waiting_subquery(root))
 		return false;
 	relation = table_open(planner_rt_fetch(table, root)->relid, NoLock);
 	if (plan->operation == CMD_UPDATE)

@@ -189,3 +189,18 @@ begin; update c set n = 1
 B: begin isolation level repeatable read; delete from p -- at once
 B: rollback
 commit
+
+-- case: a-locking-subquery-returns-a-new-key
+create table p (id int primary key, code int unique, ref int, n int); insert into p values (2, 4, 2, 0), (4, 6, 2, 1), (6, 2, 4, 0)
+begin; update p set id = id + 10 where n = 0 returning *
+B: update p set n = p.n + 1 where id = (select id from p where n = 0 order by p.code desc, p.id limit 1 for update)
+commit
+B: table p
+
+-- case: a-locking-subquery-returns-a-moved-row
+create table p (id int primary key, code int unique, ref int, n int); insert into p values (2, 4, 2, 0), (4, 6, 2, 1), (6, 2, 4, 0)
+K: alter table p set (distribute_by = id, partitions = 3)
+begin; update p set id = id + 10 where n = 0 returning *
+B: update p set n = p.n + 1 where id = (select id from p where n = 0 order by p.code desc, p.id limit 1 for update)
+commit
+B: table p

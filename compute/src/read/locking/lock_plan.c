@@ -103,12 +103,36 @@ assigns_key(PlannerInfo *root, RelOptInfo *rel)
 	return false;
 }
 
+bool
+kluster_has_waiting_mark(const List *marks)
+{
+	const ListCell *cell;
+
+	foreach(cell, marks)
+		if (lfirst_node(PlanRowMark, cell)->strength != LCS_NONE &&
+			lfirst_node(PlanRowMark, cell)->waitPolicy == LockWaitBlock)
+			return true;
+	return false;
+}
+
+bool
+kluster_has_waiting_subquery(const PlannerInfo *root)
+{
+	const ListCell *cell;
+
+	foreach(cell, root->glob->subroots)
+		if (kluster_has_waiting_mark(lfirst_node(PlannerInfo, cell)->rowMarks))
+			return true;
+	return false;
+}
+
 /* The lock for a change of a key depends on the new values. */
 static bool
 needs_its_row(PlannerInfo *root, RelOptInfo *rel)
 {
 	return root->parent_root == NULL && bms_membership(root->all_baserels) == BMS_SINGLETON &&
-		   root->parse->limitOffset == NULL && !kluster_plans_cursor && !assigns_key(root, rel);
+		   root->parse->limitOffset == NULL && !kluster_plans_cursor && !assigns_key(root, rel) &&
+		   !kluster_has_waiting_subquery(root);
 }
 
 static int

@@ -45,6 +45,12 @@ extern const char *kluster_scan_lock_clause(PlannerInfo *root, RelOptInfo *rel);
 /* Adds the columns that are needed to find a row again, and to check it. Like pull_varattnos(). */
 extern void kluster_pull_lock_columns(PlannerInfo *root, const KlusterSelect *select, Bitmapset **columns);
 
+/* Can one of these PlanRowMarks wait for a lock? */
+extern bool kluster_has_waiting_mark(const List *marks);
+
+/* Can a subquery wait for a commit? The statement must not find its rows, so it searches in its snapshot before it locks. */
+extern bool kluster_has_waiting_subquery(const PlannerInfo *root);
+
 /* Does the scan find one row at most? */
 extern bool kluster_is_by_unique_key(RelOptInfo *rel, const KlusterRoute *route);
 
