@@ -7,6 +7,7 @@ export interface Part {
   readonly name: string;
   /** A script for Node.js, and its arguments. */
   readonly command: readonly string[];
+  readonly environment?: Readonly<Record<string, string>>;
   /** Whether it needs the whole machine. */
   readonly isExclusive: boolean;
   /** A program without which it is skipped. */
@@ -27,18 +28,29 @@ function longTests(): readonly Part[] {
     }));
 }
 
-const compatibilitySuites = (details: string): readonly Part[] =>
-  ['django', 'regression', 'sqlalchemy', 'mappers', 'applications', 'isolation'].map((suite) => ({
-    name: `compat/${suite}`,
-    command: [
-      'dist/test/compat/main.js',
-      ...(suite === 'regression' ? [] : ['--suite', suite]),
-      '--details',
-      join(details, suite),
-    ],
-    // Its specs depend on the order in which sessions wake up.
-    isExclusive: suite === 'isolation',
-  }));
+const compatibility = (details: string, suite: string, name = suite): Part => ({
+  name: `compat/${name}`,
+  command: [
+    'dist/test/compat/main.js',
+    ...(suite === 'regression' ? [] : ['--suite', suite]),
+    '--details',
+    join(details, name),
+  ],
+  // Its specs depend on the order in which sessions wake up.
+  isExclusive: suite === 'isolation',
+});
+
+const withDistributedTables = (details: string, suite: string): Part => ({
+  ...compatibility(details, suite, `distributed-${suite}`),
+  environment: { KLUSTER_TEST_DISTRIBUTE: 'first' },
+});
+
+const compatibilitySuites = (details: string): readonly Part[] => [
+  ...['django', 'regression', 'sqlalchemy', 'mappers', 'applications', 'isolation'].map((suite) =>
+    compatibility(details, suite),
+  ),
+  ...['regression', 'mappers', 'applications'].map((suite) => withDistributedTables(details, suite)),
+];
 
 const exclusive = (name: string, ...command: readonly string[]): Part => ({
   name,

@@ -36,7 +36,7 @@ export async function runPart(part: Part, { worker, log, signal }: Run): Promise
   const child = spawn('setpriv', ['--pdeathsig', 'INT', process.execPath, ...part.command], {
     stdio: ['ignore', file.fd, file.fd],
     detached: true,
-    env: { ...process.env, NO_COLOR: '1', ...(!part.isExclusive && shared) },
+    env: { ...process.env, ...part.environment, NO_COLOR: '1', ...(!part.isExclusive && shared) },
   });
   let killing: NodeJS.Timeout | undefined;
   const interrupt = (): void => {

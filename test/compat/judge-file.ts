@@ -1,8 +1,10 @@
 import { distributesBy } from '../support/compute-engines.ts';
+import { distributedVerdict } from './distributed/judge.ts';
+import { distributedReasons } from './distributed/reviewed.ts';
 import type { RegressionSession } from './psql.ts';
-import type { FileResult } from './recorded.ts';
-import type { Judge, Verdict } from './judge.ts';
-import { reviewed } from './reviewed.ts';
+import { regressionRecords, type FileResult } from './recorded.ts';
+import { verdicts, type Judge, type Verdict } from './judge.ts';
+import { reasonIn, reviewed } from './reviewed.ts';
 import type { TestFile } from './schedule.ts';
 import type { Compared } from './servers.ts';
 import { answersIn, type Answer } from './statements.ts';
@@ -23,26 +25,25 @@ export async function judgeFile(
 ): Promise<readonly Judged[]> {
   const [plain, compute] = await Promise.all(
     [servers.plain, servers.compute].map(async (session) =>
-      byLine(answersIn(text, await session.run(name, text)).map(withoutPartitions)),
+      byLine(answersIn(text, await session.run(name, text))),
     ),
   );
   const lines = [...new Set([...(plain?.keys() ?? []), ...(compute?.keys() ?? [])])].toSorted(
     (a, b) => a - b,
   );
+  const recorded = regressionRecords.read()[name]?.different ?? {};
   return lines.map((line) => {
     const answers = { plain: plain?.get(line), compute: compute?.get(line) };
-    return { line, verdict: reviewed(name, line, judge.verdict(answers.plain, answers.compute)), ...answers };
+    const verdict =
+      distributesBy === undefined
+        ? reviewed(name, line, judge.verdict(answers.plain, answers.compute))
+        : distributedVerdict(answers.plain, answers.compute, {
+            usual: verdicts.find((each) => recorded[each]?.includes(line) === true),
+            reviewed: reasonIn(distributedReasons, name, line),
+          });
+    return { line, verdict, ...answers };
   });
 }
-
-/** `tableoid` names the partition of a distributed table, which also changes the width of its column. */
-const withoutPartitions = (answer: Answer): Answer =>
-  distributesBy === undefined
-    ? answer
-    : {
-        ...answer,
-        printed: answer.printed.map((line) => line.replaceAll(/_p\d\b|(?<=-)-+| +(?= |$)|^ +/gu, '')),
-      };
 
 const byLine = (answers: readonly Answer[]): ReadonlyMap<number, Answer> =>
   new Map(answers.map((answer) => [answer.line, answer]));

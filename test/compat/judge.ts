@@ -1,4 +1,3 @@
-import { distributesBy } from '../support/compute-engines.ts';
 import type { Answer } from './statements.ts';
 
 /**
@@ -8,6 +7,7 @@ import type { Answer } from './statements.ts';
 export const verdicts = [
   'equal',
   'plan',
+  'partitions',
   'described',
   'code',
   'refused',
@@ -30,14 +30,16 @@ const isAboutFiles =
   /\b(?:pg_(?:table|indexes|total_relation|relation)_size|pg_relation_filenode|relfilenode)\b/iu;
 /** An object does not exist, or the transaction has failed: only after a statement that was refused. */
 const followingCodes = new Set(['42P01', '42703', '42704', '42883', '3F000', '3D000', '3B001', '25P02']);
-/** PostgreSQL's own codes for inheritance from a partitioned table, and for a drop of its key. */
-const refusingCodes = new Set(distributesBy === undefined ? ['0A000'] : ['0A000', '42809', '42P16']);
+const lostConnection = /connection to server was lost/u;
 const isNotice = /^(?:NOTICE|WARNING|INFO|LOG|DEBUG|DETAIL|HINT|CONTEXT):/u;
 
 const errorOf = (printed: readonly string[]): string | undefined =>
   printed
     .map((line) => /^(?:ERROR|FATAL|PANIC):\s+(\w{5})/u.exec(line)?.[1])
     .find((code) => code !== undefined);
+
+const isBroken = (printed: readonly string[]): boolean =>
+  errorOf(printed) === 'XX000' || printed.some((line) => lostConnection.test(line));
 
 const withoutNotices = (printed: readonly string[]): readonly string[] =>
   printed.filter((line) => !isNotice.test(line));
@@ -79,6 +81,7 @@ export class Judge {
     const same = (one: readonly string[], other: readonly string[]): boolean =>
       isSame(one, other) || (!isOrdered && isSame(one.toSorted(), other.toSorted()));
     if (same(plain, compute)) return 'equal';
+    if (isBroken(compute) && !isBroken(plain)) return 'internal';
     const isRefused = errorOf(compute) === '0A000' && errorOf(plain) !== '0A000';
     if (isExplained.test(statement) && !isRefused) return 'plan';
     if (same(withoutNotices(plain), withoutNotices(compute))) return 'plan';
@@ -91,7 +94,7 @@ export class Judge {
 
   #difference(statement: string, expected: string | undefined, found: string | undefined): Verdict {
     if (found === 'XX000') return 'internal';
-    if (refusingCodes.has(found ?? '') && expected === undefined) return 'refused';
+    if (found === '0A000' && expected === undefined) return 'refused';
     if (objectsIn(statement).some((name) => this.#affected.has(name))) return 'follows';
     if (expected === undefined && found !== undefined && followingCodes.has(found)) return 'follows';
     if (found !== undefined) return expected === undefined ? 'error' : 'code';

@@ -68,6 +68,8 @@ export class Records<Verdict extends string> {
 }
 
 export const regressionRecords = new Records('test/compat/verdicts.json', verdicts, 'statement');
+/** With every table distributed by its first column that fits. */
+export const distributedRecords = new Records('test/compat/distributed/verdicts.json', verdicts, 'statement');
 export const isolationRecords = new Records(
   'test/compat/isolation/verdicts.json',
   isolationVerdicts,

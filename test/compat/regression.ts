@@ -2,11 +2,12 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { findPostgres } from '../../src/base/engines/installation/installation.ts';
 import type { SqlAddress } from '../../src/base/engines/sql.ts';
+import { distributesBy } from '../support/compute-engines.ts';
 import { definitionDifferences, withNodeFromSnapshot } from '../support/sql-cases/same-definitions.ts';
 import { detailsOf, judgeFile, resultOf } from './judge-file.ts';
 import { Judge } from './judge.ts';
 import { regressionDatabase, RegressionSession } from './psql.ts';
-import { regressionRecords, type Results } from './recorded.ts';
+import { distributedRecords, regressionRecords, type Results } from './recorded.ts';
 import { report } from './report.ts';
 import { testFiles } from './schedule.ts';
 import { runStatements, withSecondComputeNode, withServers } from './servers.ts';
@@ -26,6 +27,8 @@ const settings = [
 /** The servers of these tests have no such role. */
 const application = 'application';
 
+const recorded = distributesBy === undefined ? regressionRecords : distributedRecords;
+
 export interface RegressionOrder {
   /** Names of test files; empty: all. */
   readonly chosen: readonly string[];
@@ -40,6 +43,8 @@ export interface RegressionOrder {
  * compute node has other definitions.
  */
 export async function runRegression({ chosen, records, details }: RegressionOrder): Promise<void> {
+  if (records && distributesBy === 'last')
+    throw new Error('verdicts are recorded only for KLUSTER_TEST_DISTRIBUTE=first');
   const tests = await regressionTests(await findPostgres());
   const files = await testFiles(tests, chosen);
   const results: Results = {};
@@ -65,14 +70,18 @@ export async function runRegression({ chosen, records, details }: RegressionOrde
         const judged = await judgeFile(sessions, judge, file);
         results[file.name] = resultOf(judged);
         if (details !== undefined) await writeFile(join(details, file.name), detailsOf(judged));
-        report(file.name, results, regressionRecords);
+        report(file.name, results, recorded);
         await compareWith(second);
       }
       console.log('a compute node from a snapshot');
+      // equivclass.sql adds their operators to a built-in family, which no dump can have.
+      await runStatements(compute, regressionDatabase, [
+        'DROP TYPE IF EXISTS int8alias1, int8alias2 CASCADE',
+      ]);
       await withNodeFromSnapshot(engines, { directory, application }, compareWith);
     });
   });
-  if (records) await regressionRecords.write(results);
+  if (records) await recorded.write(results);
 }
 
 async function sessionOn(

@@ -2,9 +2,10 @@ import type { Verdict } from './judge.ts';
 
 /** Lines by test file. */
 type Places = Readonly<Record<string, readonly number[]>>;
+export type Reasons = readonly (readonly [Verdict, Places])[];
 
 /** Statements with other rows, or that only the compute node accepts, whose reason is known. */
-const reasons: readonly (readonly [Verdict, Places])[] = [
+const reasons: Reasons = [
   [
     'storage',
     {
@@ -39,6 +40,8 @@ const reasons: readonly (readonly [Verdict, Places])[] = [
       ],
       // The values of a sequence that are in PostgreSQL's own log.
       sequence: [140],
+      // Subtransactions have no xmin of their own.
+      transactions: [198],
       // The places of rows in pages.
       tidrangescan: [22],
       tidscan: [101],
@@ -88,10 +91,16 @@ const reasons: readonly (readonly [Verdict, Places])[] = [
       identity: [334],
     },
   ],
+  // PostgreSQL's planner raises XX000 if it turns a merge join round, because the test's operator has no commutator.
+  ['error', { equivclass: [194, 224] }],
 ];
+
+export const reasonIn = (all: Reasons, file: string, line: number): Verdict | undefined =>
+  all.find(([, places]) => places[file]?.includes(line) === true)?.[0];
 
 /** Replaces a verdict that would mean a fault, if the statement has a known reason. */
 export function reviewed(file: string, line: number, verdict: Verdict): Verdict {
+  if (verdict === 'internal' && reasonIn(reasons, file, line) === 'error') return 'error';
   if (verdict !== 'rows' && verdict !== 'accepted') return verdict;
-  return reasons.find(([, places]) => places[file]?.includes(line) === true)?.[0] ?? verdict;
+  return reasonIn(reasons, file, line) ?? verdict;
 }

@@ -1,11 +1,18 @@
 import type { IsolationVerdict } from './isolation/permutations.ts';
 import type { Verdict } from './judge.ts';
-import { isolationRecords, regressionRecords, spreadRecords, type Records } from './recorded.ts';
+import {
+  distributedRecords,
+  isolationRecords,
+  regressionRecords,
+  spreadRecords,
+  type Records,
+} from './recorded.ts';
 import { differenceList } from './suites/differences.ts';
 
 const meanings: Readonly<Record<Verdict, string>> = {
   equal: 'the same rows, command tag or error code',
   plan: 'the same but for the plan of `EXPLAIN`, a notice, or the size of files',
+  partitions: '`tableoid`, `\\d` or a catalog shows the partitions of a distributed table',
   described: '`\\d` of psql describes the object in other words',
   code: 'refused by both, with different error codes',
   refused: 'not supported, and the error says so (`0A000`)',
@@ -16,7 +23,7 @@ const meanings: Readonly<Record<Verdict, string>> = {
   error: 'refused by the compute node alone, with another error code',
   rows: 'wrong rows, or a wrong command tag',
   accepted: 'refused by PostgreSQL alone, for another reason',
-  internal: 'an internal error (`XX000`)',
+  internal: 'an internal error (`XX000`), or a lost connection',
 };
 
 const isolationMeanings: Readonly<Record<IsolationVerdict, string>> = {
@@ -58,6 +65,8 @@ export function compatibilityText(): string {
   const spread = verdictTable(spreadRecords, isolationMeanings);
   return [
     verdictTable(regressionRecords, meanings),
+    'The same files also run with [every table distributed](#with-distributed-tables).',
+    verdictTable(distributedRecords, meanings),
     "PostgreSQL's isolation specs run the steps of several sessions in many orders, which are called permutations.",
     onOneNode,
     'They also run with their sessions spread over two compute nodes.',

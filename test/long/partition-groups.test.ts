@@ -164,3 +164,17 @@ test('a new table joins the groups where they are now, and ALTER TABLE warns if 
   }
   expect(messages).toContainEqual(expect.stringContaining('"accounts_1" has the same bounds as a moved one'));
 });
+
+test('SET (shard) moves all partitions of a distributed table, which stays distributed', async () => {
+  await session((own) =>
+    own.query(
+      'CREATE TABLE spread WITH (distribute_by = id, partitions = 3) AS SELECT generate_series(1, 100) AS id',
+    ),
+  );
+  const shards = `SELECT relshardid AS n FROM kluster.pg_class WHERE relname LIKE 'spread_p%'`;
+  expect(new Set(await numbers(shards)).size).toBeGreaterThan(1);
+  const { to } = await wayOf('spread_p0');
+  await session((own) => own.query(`ALTER TABLE spread SET (shard = ${to})`));
+  expect((await numbers(shards)).map(String)).toEqual([to, to, to]);
+  expect(await numbers('SELECT sum(id) AS n FROM ONLY spread')).toEqual([5050]);
+});

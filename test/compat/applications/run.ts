@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { enginesDirectory } from '../../../src/base/engines/installation/installation.ts';
 import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { runOrFail, runProgram } from '../../../src/control/setup/run-program.ts';
+import { reportDistributedTables } from '../distributed/tables.ts';
 import { runStatements, withSecondComputeNode, withServers } from '../servers.ts';
 
 type Command = readonly [file: string, ...args: string[]];
@@ -62,8 +63,18 @@ const applications: readonly Application[] = [
     install: [['ruby', '-e', 'require "active_record"; require "pg"']],
     command: ['ruby', 'forum.rb'],
   },
+  {
+    name: 'django',
+    install: [
+      ['python3', '-m', 'venv', 'django-env'],
+      ['django-env/bin/pip', 'install', '--quiet', 'django==5.2.20', 'psycopg2-binary'],
+    ],
+    command: ['django-env/bin/python', 'django-site.py'],
+  },
 ];
 const deadlineMs = 600_000;
+
+const databaseOf = (name: string): string => name.replace('-', '_');
 
 /**
  * Runs real applications, each with two addresses: twice that of PostgreSQL, then those
@@ -87,6 +98,7 @@ export async function runApplications(names: readonly string[]): Promise<void> {
         const difference = `different\n--- PostgreSQL\n${expected.text}\n--- two compute nodes`;
         console.log(`${application.name}: ${isSame ? 'the same' : difference}\n${found.text}`);
         if (!isSame) process.exitCode = 1;
+        await reportDistributedTables(second, databaseOf(application.name));
       }
     }),
   );
@@ -116,7 +128,7 @@ async function resultsOn(
   { name, command, database: options = '' }: Application,
   directory: string,
 ): Promise<{ readonly isDone: boolean; readonly text: string }> {
-  const database = name.replace('-', '_');
+  const database = databaseOf(name);
   await runStatements(servers[0], 'postgres', [`CREATE DATABASE ${database} ${options}`]);
   const environment = {
     DATABASES: servers.map(({ hostaddr, port }) => `${hostaddr}:${String(port)}/${database}`).join(' '),

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { enginesDirectory } from '../../../src/base/engines/installation/installation.ts';
 import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { runOrFail, runProgram } from '../../../src/control/setup/run-program.ts';
+import { reportDistributedTables } from '../distributed/tables.ts';
 import { runStatements, withServers } from '../servers.ts';
 
 const mappers = ['typeorm', 'sequelize', 'drizzle'];
@@ -31,6 +32,7 @@ export async function runMappers(chosen: readonly string[]): Promise<void> {
         `${mapper}: ${isSame ? 'the same' : `different\n--- PostgreSQL\n${expected.text}\n--- compute node\n${found.text}`}`,
       );
       if (!isSame) process.exitCode = 1;
+      await reportDistributedTables(compute, mapper);
     }
   });
 }

@@ -402,3 +402,22 @@ test('COPY FREEZE fills the transition table of a row trigger', async () => {
     COPY copied FROM PROGRAM 'seq 3' (FREEZE)`);
   expect(await outcome(one, 'TABLE counted')).toEqual([['3'], ['3'], ['3']]);
 });
+
+test('the mode for tests distributes each new table by a column that fits, until a statement needs it whole', async () => {
+  const session = await node.session();
+  const keys = `SELECT partrelid::regclass::text, pg_get_partkeydef(partrelid) FROM pg_partitioned_table
+    WHERE partrelid::regclass::text LIKE 'tested%' ORDER BY 1`;
+  await session.query(`SET kluster.partitions = 2; SET kluster.distribute_for_tests = first;
+    CREATE TABLE tested_a (note json, id serial, n int); CREATE TABLE tested_none (note json);
+    SET kluster.distribute_for_tests = last; CREATE TABLE tested_b AS SELECT 1 AS id, 2 AS n`);
+  const second = await other.session();
+  expect(await outcome(second, keys)).toEqual([
+    ['tested_a', 'HASH (id)'],
+    ['tested_b', 'HASH (n)'],
+  ]);
+  const inheriting = 'CREATE TABLE tested_child () INHERITS (tested_a)';
+  expect(await outcome(second, inheriting)).toBe('0A000');
+  await session.query(`${inheriting}; ALTER TABLE tested_b DROP n`);
+  expect(await outcome(second, keys)).toEqual([]);
+  expect(await outcome(second, 'TABLE tested_b')).toEqual([[1]]);
+});

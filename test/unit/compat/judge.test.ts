@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { distributedVerdict } from '../../compat/distributed/judge.ts';
 import { Judge } from '../../compat/judge.ts';
 import { answersIn } from '../../compat/statements.ts';
 
@@ -53,8 +54,25 @@ describe('the verdict', () => {
     ['error', 'SELECT a FROM t', ['1'], ['ERROR:  22003']],
     ['accepted', 'SELECT a FROM t', ['ERROR:  22003'], ['1']],
     ['internal', 'SELECT a FROM t', ['ERROR:  22003'], ['ERROR:  XX000']],
+    ['internal', 'EXPLAIN SELECT a FROM t', ['Seq Scan'], ['ERROR:  XX000']],
+    ['internal', 'SELECT a FROM t', ['1'], ['connection to server was lost']],
   ] as const)('%s: %s', (expected, statement, plain, compute) => {
     expect(verdict(statement, plain, compute)).toBe(expected);
+  });
+
+  test.each([
+    ['partitions', 'SELECT tableoid::regclass, a FROM t', ['t   | 1'], ['t_p2 | 1']],
+    ['rows', 'SELECT tableoid::regclass, a FROM t', ['t | 1'], ['t_p2 | 2']],
+    ['rows', 'SELECT table_name FROM audit', ['t'], ['t_p2']],
+    ['partitions', '\\d t', ['Table "t"'], ['Partitioned table "t"', 'Partition key: HASH (a)']],
+    ['described', '\\d t', ['Table "t"', 'Indexes:'], ['Partitioned table "t"']],
+    ['error', 'ALTER TABLE t DROP a', ['ALTER TABLE'], ['ERROR:  42P16']],
+    ['refused', 'ALTER TABLE t INHERIT p', ['ALTER TABLE'], ['WARNING:  0A000', 'ALTER TABLE']],
+  ] as const)('with distributed tables, %s: %s', (expected, statement, plain, compute) => {
+    const known = { usual: 'plan', reviewed: undefined } as const;
+    expect(distributedVerdict(answer(statement, ...plain), answer(statement, ...compute), known)).toBe(
+      expected,
+    );
   });
 
   test('names statements that need an object that was refused', () => {

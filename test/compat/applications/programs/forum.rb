@@ -1,6 +1,7 @@
 # Four users of a forum on ActiveRecord. No transaction is repeated, so a deadlock fails the run.
 require 'active_record'
 require 'active_record/fixtures'
+require 'stringio'
 require 'tmpdir'
 require 'yaml'
 
@@ -98,3 +99,6 @@ load_fixtures
 report('with the fixtures again')
 Forum.first.destroy!
 report('without the forum')
+schema = ActiveRecord::SchemaDumper.dump(ActiveRecord::Base.connection, StringIO.new).string
+# A compute node also lists its own extension.
+schema.each_line.grep_v(/^\s*(#|$)|enable_extension "kluster"/) { |line| puts "result #{line}" }
