@@ -9,6 +9,7 @@
 #include "catalog/partition.h"
 #include "commands/trigger.h"
 #include "executor/executor.h"
+#include "executor/nodeModifyTable.h"
 #include "nodes/makefuncs.h"
 #include "optimizer/inherit.h"
 #include "optimizer/optimizer.h"
@@ -25,6 +26,7 @@
 #include "constraints/index_guard.h"
 #include "read/locking/stamps.h"
 #include "table/table_shape.h"
+#include "table/whole_oid.h"
 #include "write/batch.h"
 #include "write/changed_rows.h"
 #include "write/sending/deferral.h"
@@ -107,6 +109,7 @@ kluster_new_modify(EState *estate, ResultRelInfo *target, List *columns)
 	modify->estate = estate;
 	modify->relation = target->ri_RelationDesc;
 	modify->table = kluster_table(RelationGetRelid(modify->relation));
+	modify->whole_oid = kluster_whole_oid_for(modify->relation);
 	modify->has_triggers = target->ri_TrigDesc != NULL || (target->ri_RootResultRelInfo != NULL &&
 														   target->ri_RootResultRelInfo->ri_TrigDesc != NULL);
 	modify->has_update_triggers = target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_update_after_row;
@@ -181,10 +184,28 @@ kluster_check_policies(KlusterModify *modify, ResultRelInfo *target, TupleTableS
 }
 
 void
+kluster_check_constraints(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row, EState *estate)
+{
+	const TupleConstr *constraints = modify->relation->rd_att->constr;
+	Oid own = row->tts_tableOid;
+
+	if (constraints == NULL)
+		return;
+	if (OidIsValid(modify->whole_oid))
+	{
+		row->tts_tableOid = modify->whole_oid;
+		/* PostgreSQL has computed them with the OID of the part. */
+		if (constraints->has_generated_stored)
+			ExecComputeStoredGenerated(target, estate, row, CMD_INSERT);
+	}
+	ExecConstraints(target, row, estate);
+	row->tts_tableOid = own;
+}
+
+void
 kluster_check_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot, EState *estate)
 {
-	if (modify->relation->rd_att->constr != NULL)
-		ExecConstraints(target, slot, estate);
+	kluster_check_constraints(modify, target, slot, estate);
 	/*
 	 * A row that was inserted through the partitioned table belongs here, unless a trigger of the partition
 	 * has changed it.

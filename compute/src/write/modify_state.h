@@ -24,6 +24,7 @@ typedef struct KlusterModify
 {
 	KlusterTable *table;
 	Relation relation;
+	Oid whole_oid;					  /* see kluster_whole_oid_for() */
 	List *columns;					  /* KlusterWrittenColumn */
 	KlusterConflicts *conflicts;	  /* ON CONFLICT; NULL: without */
 	List *arbiters;					  /* indexes that it names; NIL: all */
@@ -97,6 +98,10 @@ kluster_check_policies(KlusterModify *modify, ResultRelInfo *target, TupleTableS
 /* Checks that PostgreSQL does only for its own tables. */
 extern void
 kluster_check_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot, EState *estate);
+
+/* Only NOT NULL and the checks. */
+extern void
+kluster_check_constraints(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row, EState *estate);
 
 /* insert.c: prepares the state for INSERT; `plan` is NULL for COPY. */
 extern void kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *target);

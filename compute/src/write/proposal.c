@@ -55,7 +55,7 @@ can_prepare(const ResultRelInfo *target)
 	return target->ri_FdwRoutine != NULL && target->ri_FdwRoutine->ExecForeignInsert == kluster_insert &&
 		   (triggers == NULL || (!triggers->trig_insert_before_row && !triggers->trig_update_before_row)) &&
 		   modify->searcher != NULL && modify->searcher->columns != NULL && !modify->has_global_arbiter &&
-		   kluster_is_managed(RelationGetRelid(modify->relation));
+		   !OidIsValid(modify->whole_oid) && kluster_is_managed(RelationGetRelid(modify->relation));
 }
 
 /* Does what PostgreSQL will do again before it hands the row over. Returns NULL if that could have effects. */

@@ -106,8 +106,7 @@ check_before_lock(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *
 		!ExecPartitionCheck(target, after, modify->estate, false))
 		return;
 	kluster_check_policies(modify, target, after, WCO_RLS_UPDATE_CHECK);
-	if (modify->relation->rd_att->constr != NULL)
-		ExecConstraints(target, after, modify->estate);
+	kluster_check_constraints(modify, target, after, modify->estate);
 }
 
 /* The row is checked again after the lock, which no function must be able to tell. */

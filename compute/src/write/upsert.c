@@ -50,6 +50,16 @@
 /* Maximum number of attempts while another session repeatedly inserts and deletes the row. */
 #define MOST_ATTEMPTS 20
 
+/* Asks with a copy: afterwards PostgreSQL 15 computes only the generated columns that the SET concerns, also for new rows. */
+static bool
+assigns_key(EState *estate, const ResultRelInfo *target)
+{
+	ResultRelInfo *copy = MemoryContextAlloc(estate->es_query_cxt, sizeof(ResultRelInfo));
+
+	*copy = *target;
+	return ExecUpdateLockMode(estate, copy) == LockTupleExclusive;
+}
+
 KlusterUpsert *
 kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, const List *arbiters)
 {
@@ -57,7 +67,7 @@ kluster_begin_upsert(KlusterModify *modify, ResultRelInfo *target, const List *a
 	const ListCell *cell;
 
 	modify->batch = kluster_begin_batch(modify);
-	upsert->assigns_key = ExecUpdateLockMode(modify->estate, target) == LockTupleExclusive;
+	upsert->assigns_key = assigns_key(modify->estate, target);
 	upsert->has_insert_triggers = target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_insert_after_row;
 	foreach(cell, arbiters)
 	{
@@ -223,9 +233,11 @@ check_new_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
 {
 	Destination destination = {NULL, row};
 
-	row->tts_tableOid = RelationGetRelid(modify->relation);
+	row->tts_tableOid =
+		OidIsValid(modify->whole_oid) ? modify->whole_oid : RelationGetRelid(modify->relation);
 	if (modify->relation->rd_att->constr != NULL && modify->relation->rd_att->constr->has_generated_stored)
 		ExecComputeStoredGenerated(target, modify->estate, row, CMD_UPDATE);
+	row->tts_tableOid = RelationGetRelid(modify->relation);
 	destination.part = kluster_other_part(modify->owner, target, &destination.row);
 	if (destination.part == NULL && modify->relation->rd_rel->relispartition &&
 		!ExecPartitionCheck(target, row, modify->estate, false))

@@ -44,6 +44,20 @@ K: alter table t set (distribute_by = k, partitions = 2)
 drop owned by typist cascade
 B: select * from t
 
+-- case: tableoid-in-checks-and-generated-columns
+create table t (id int primary key, v int check (tableoid::regclass::text = 't'), own bool generated always as (tableoid = 't'::regclass) stored)
+insert into t values (1, 1), (2, 2)
+K: alter table t set (distribute_by = id, partitions = 3)
+B: insert into t values (3, 3), (4, 4) returning *
+update t set v = v + 1 returning *
+update t set id = id + 10 returning *
+insert into t values (11, 0), (5, 5) on conflict (id) do update set id = 20 where excluded.own returning *
+alter table t add check (tableoid = 't'::regclass)
+alter table t add check (tableoid <> 't'::regclass)
+alter table t add again bool generated always as (tableoid = 't'::regclass) stored
+K: alter table t set (partitions = 2)
+B: select * from t
+
 -- case: tableoid-in-policies
 create table t (id int primary key); insert into t values (1), (2); create table open (name text); insert into open values ('t')
 K: alter table t set (distribute_by = id, partitions = 2)
@@ -77,6 +91,16 @@ K: alter table t set (partitions = 3)
 B: insert into t values (1, 1), (2, 2); update t set v = 2
 select * from fired
 create constraint trigger another after insert on t for each row execute function note('c')
+
+-- case: upsert-computes-all-generated-columns
+create table t (id int primary key, v int, n int, twice int generated always as (v * 2) stored); insert into t values (1, 1, 0)
+K: alter table t set (distribute_by = id, partitions = 2)
+insert into t select g, g, 0 from generate_series(1, 6) g on conflict (id) do update set n = t.n + excluded.twice returning *
+insert into t values (7, 7, 0) on conflict (id) do update set n = 1 returning *
+update t set id = id + 10 returning *
+create table own (like t including all) partition by list (id); create table rest partition of own default
+insert into own values (1, 1, 0), (2, 2, 0) on conflict (id) do update set n = 1 returning *
+B: select * from t
 
 -- case: columns-with-the-name-of-their-table
 create table t (id int primary key, v int, name text); insert into t values (1, 1, 'a'), (2, 2, 'b')
