@@ -25,7 +25,7 @@
 #include "base/compat.h"
 #include "table/part.h"
 #include "table/part_query.h"
-#include "table/whole_oid.h"
+#include "table/shown/whole_oid.h"
 
 static bool
 remove_only(RangeTblEntry *entry)

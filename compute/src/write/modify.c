@@ -26,7 +26,7 @@
 #include "constraints/index_guard.h"
 #include "read/locking/stamps.h"
 #include "table/table_shape.h"
-#include "table/whole_oid.h"
+#include "table/shown/whole_oid.h"
 #include "write/batch.h"
 #include "write/changed_rows.h"
 #include "write/sending/deferral.h"

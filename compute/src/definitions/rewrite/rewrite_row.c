@@ -18,7 +18,7 @@
 struct KlusterComputation
 {
 	const KlusterRewrite *rewrite;
-	Oid table; /* the value of tableoid (table/whole_oid.h) */
+	Oid table; /* the value of tableoid (table/shown/whole_oid.h) */
 	EState *estate;
 	TupleTableSlot *old_row;
 	TupleTableSlot *new_row;

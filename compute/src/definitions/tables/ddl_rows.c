@@ -32,7 +32,7 @@
 #include "definitions/tables/owner_query.h"
 #include "table/shape_type.h"
 #include "table/table_shape.h"
-#include "table/whole_oid.h"
+#include "table/shown/whole_oid.h"
 
 /* Executes a query on the rows of a table, without those of tables that inherit from it. Returns the number of result rows. */
 static uint64

@@ -14,7 +14,7 @@
 #include "utils/rel.h"
 
 #include "table/part.h"
-#include "table/whole_oid.h"
+#include "table/shown/whole_oid.h"
 
 /* In the stored text of an expression. Every write looks for it, and parsing would take longer. */
 #define TABLE_OID ":varattno -6 "
