@@ -161,7 +161,8 @@ begin_query(EState *estate, bool is_cursor)
 		locks |= scan->access != KLUSTER_READ;
 		/* It needs the result of a subquery, which may come only after a wait. */
 		locks |= !bms_is_empty(scan->node->ss.ps.plan->allParam) &&
-				 kluster_has_waiting_mark(estate->es_plannedstmt->rowMarks);
+				 (estate->es_plannedstmt->hasModifyingCTE ||
+				  kluster_has_waiting_mark(estate->es_plannedstmt->rowMarks));
 		/* For a row that has changed, PostgreSQL runs the subqueries in its conditions again, with the same snapshot. */
 		checks_again |= scan->candidates != NULL && scan->node->ss.ps.subPlan != NIL;
 	}

@@ -204,3 +204,39 @@ begin; update p set id = id + 10 where n = 0 returning *
 B: update p set n = p.n + 1 where id = (select id from p where n = 0 order by p.code desc, p.id limit 1 for update)
 commit
 B: table p
+
+-- case: wait-in-nested-subquery
+create table t (id int primary key, v int); insert into t values (2, 0), (4, 1)
+begin; update t set id = 12 where id = 2
+B: update t set v = v + 5 where id = (select id from (select id from t where v = 0 order by id limit 1 for update) s)
+commit
+B: table t
+
+-- case: wait-in-nested-subquery-distributed
+create table t (id int primary key, v int); insert into t values (2, 0), (4, 1)
+K: alter table t set (distribute_by = id, partitions = 2)
+begin; update t set id = 12 where id = 2
+B: delete from t where id = (select id from (select id from t where v = 0 order by id limit 1 for update) s) returning *
+commit
+B: table t
+
+-- case: wait-in-locking-view
+create table t (id int primary key, v int); insert into t values (2, 0), (4, 1)
+create view next as select id from t where v = 0 order by id limit 1 for update
+begin; update t set id = 12 where id = 2
+B: select * from t where id = (select id from next) for update
+commit
+
+-- case: wait-in-changing-with
+create table t (id int primary key, v int); insert into t values (2, 0), (4, 1); create table q (id int primary key, ref int); insert into q values (1, 2)
+begin; update q set ref = 3; insert into t values (3, 0)
+B: with d as (delete from q returning ref) update t set v = 9 where id = (select ref from d)
+commit
+B: table t
+
+-- case: wait-in-changing-with-then-read
+create table t (id int primary key, v int); insert into t values (2, 0), (4, 1); create table q (id int primary key, ref int); insert into q values (1, 2)
+K: alter table t set (distribute_by = id, partitions = 2)
+begin; update q set ref = 3; insert into t values (3, 0)
+B: with d as (update q set ref = ref returning ref) select * from t where id = (select ref from d)
+commit

@@ -115,13 +115,27 @@ kluster_has_waiting_mark(const List *marks)
 	return false;
 }
 
+static bool
+may_wait(const PlannerInfo *query)
+{
+	bool may = query->parse->commandType != CMD_SELECT || kluster_has_waiting_mark(query->rowMarks);
+
+	for (int i = 1; !may && i < query->simple_rel_array_size; i++)
+	{
+		const RelOptInfo *source = query->simple_rel_array[i];
+
+		may = source != NULL && source->subroot != NULL && may_wait(source->subroot);
+	}
+	return may;
+}
+
 bool
 kluster_has_waiting_subquery(const PlannerInfo *root)
 {
 	const ListCell *cell;
 
 	foreach(cell, root->glob->subroots)
-		if (kluster_has_waiting_mark(lfirst_node(PlannerInfo, cell)->rowMarks))
+		if (may_wait(lfirst(cell)))
 			return true;
 	return false;
 }
