@@ -10,6 +10,7 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_collation.h"
+#include "catalog/pg_constraint.h"
 #include "catalog/pg_depend.h"
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_opclass.h"
@@ -98,6 +99,32 @@ add_named(ObjectAddresses *dropped, const DropStmt *statement)
 	}
 }
 
+/* Returns whether there are any. */
+static bool
+add_cascading(ObjectAddresses *dropped, const AlterTableStmt *statement)
+{
+	bool has = false;
+	ListCell *cell;
+
+	foreach(cell, statement->cmds)
+	{
+		const AlterTableCmd *command = lfirst(cell);
+		Oid relid = command->behavior == DROP_CASCADE ? RangeVarGetRelid(statement->relation, NoLock, true)
+													  : InvalidOid;
+		ObjectAddress object = InvalidObjectAddress;
+
+		if (OidIsValid(relid) && command->subtype == AT_DropConstraint)
+			ObjectAddressSet(object, ConstraintRelationId,
+							 get_relation_constraint_oid(relid, command->name, true));
+		if (OidIsValid(relid) && command->subtype == AT_DropColumn && get_attnum(relid, command->name) > 0 &&
+			!get_rel_relispartition(relid))
+			ObjectAddressSubSet(object, RelationRelationId, relid, get_attnum(relid, command->name));
+		add_exact_object_address(&object, dropped);
+		has |= OidIsValid(object.objectId);
+	}
+	return has;
+}
+
 static void
 add_owned(ObjectAddresses *dropped, const DropOwnedStmt *statement)
 {
@@ -127,35 +154,71 @@ is_for_key(const FormData_pg_depend *dependency)
 			dependency->refclassid == OperatorClassRelationId);
 }
 
+/* The dependencies of the object, or those on it. */
+static List *
+dependencies_at(ObjectAddress object, bool is_referenced)
+{
+	Relation catalog = table_open(DependRelationId, AccessShareLock);
+	ScanKeyData keys[3];
+	SysScanDesc scan;
+	HeapTuple row;
+	List *found = NIL;
+
+	ScanKeyInit(&keys[0], is_referenced ? Anum_pg_depend_refclassid : Anum_pg_depend_classid,
+				BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(object.classId));
+	ScanKeyInit(&keys[1], is_referenced ? Anum_pg_depend_refobjid : Anum_pg_depend_objid,
+				BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(object.objectId));
+	ScanKeyInit(&keys[2], is_referenced ? Anum_pg_depend_refobjsubid : Anum_pg_depend_objsubid,
+				BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(object.objectSubId));
+	scan = systable_beginscan(catalog, is_referenced ? DependReferenceIndexId : DependDependerIndexId, true,
+							  NULL, lengthof(keys), keys);
+	while (HeapTupleIsValid(row = systable_getnext(scan)))
+		found = lappend(found, GETSTRUCT(heap_copytuple(row)));
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return found;
+}
+
+/* As the rule of a view does. A distribution column would too, which is to be prevented. */
+static bool
+takes_owner_along(const FormData_pg_depend *dependency)
+{
+	return dependency->deptype == DEPENDENCY_EXTENSION ||
+		   (dependency->deptype == DEPENDENCY_INTERNAL &&
+			(dependency->objsubid == 0 || !kluster_is_distributed(dependency->objid)));
+}
+
 static bool
 goes_with(ObjectAddress object, const ObjectAddresses *dropped, ObjectAddresses *seen)
 {
+	/* With the number 0, a table would also stand for its columns. */
+	ObjectAddress visit = {object.classId, object.objectId,
+						   object.objectSubId == 0 ? PG_INT32_MAX : object.objectSubId};
 	bool goes = object_address_present(&object, dropped);
-	Relation catalog;
-	ScanKeyData keys[2];
-	SysScanDesc scan;
-	HeapTuple row;
+	ListCell *cell;
 
-	if (goes || object_address_present(&object, seen))
+	if (goes || object_address_present(&visit, seen))
 		return goes;
 	check_stack_depth();
-	add_exact_object_address(&object, seen);
-	catalog = table_open(DependRelationId, AccessShareLock);
-	ScanKeyInit(&keys[0], Anum_pg_depend_classid, BTEqualStrategyNumber, F_OIDEQ,
-				ObjectIdGetDatum(object.classId));
-	ScanKeyInit(&keys[1], Anum_pg_depend_objid, BTEqualStrategyNumber, F_OIDEQ,
-				ObjectIdGetDatum(object.objectId));
-	scan = systable_beginscan(catalog, DependDependerIndexId, true, NULL, lengthof(keys), keys);
-	while (!goes && HeapTupleIsValid(row = systable_getnext(scan)))
+	add_exact_object_address(&visit, seen);
+	foreach(cell, dependencies_at(object, false))
 	{
-		Form_pg_depend form = (Form_pg_depend) GETSTRUCT(row);
+		Form_pg_depend form = lfirst(cell);
 
-		goes = form->objsubid == object.objectSubId && !is_for_key(form) &&
-			   goes_with((ObjectAddress){form->refclassid, form->refobjid, form->refobjsubid}, dropped, seen);
+		if (!is_for_key(form) &&
+			goes_with((ObjectAddress){form->refclassid, form->refobjid, form->refobjsubid}, dropped, seen))
+			return true;
 	}
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
-	return goes;
+	foreach(cell, dependencies_at(object, true))
+	{
+		Form_pg_depend form = lfirst(cell);
+
+		if (takes_owner_along(form) &&
+			goes_with((ObjectAddress){form->classid, form->objid, form->objsubid}, dropped, seen))
+			return true;
+	}
+	return object.objectSubId != 0 &&
+		   goes_with((ObjectAddress){object.classId, object.objectId}, dropped, seen);
 }
 
 /* `column`: 0 for the table. */
@@ -180,8 +243,10 @@ reached_tables(Node *statement)
 
 	if (IsA(statement, DropStmt))
 		add_named(dropped, castNode(DropStmt, statement));
-	else
+	else if (IsA(statement, DropOwnedStmt))
 		add_owned(dropped, castNode(DropOwnedStmt, statement));
+	else if (!add_cascading(dropped, castNode(AlterTableStmt, statement)))
+		return NIL;
 	catalog = table_open(PartitionedRelationId, AccessShareLock);
 	scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
 	while (HeapTupleIsValid(row = systable_getnext(scan)))
@@ -202,7 +267,8 @@ List *
 kluster_tables_losing_key(Node *statement)
 {
 	if (IsA(statement, AlterTableStmt))
-		return altered_tables(castNode(AlterTableStmt, statement));
+		return list_concat_unique_oid(altered_tables(castNode(AlterTableStmt, statement)),
+									  reached_tables(statement));
 	if ((IsA(statement, DropStmt) && castNode(DropStmt, statement)->behavior == DROP_CASCADE) ||
 		(IsA(statement, DropOwnedStmt) && castNode(DropOwnedStmt, statement)->behavior == DROP_CASCADE))
 		return reached_tables(statement);
