@@ -107,7 +107,7 @@ async function expectOneOwnerEach(): Promise<void> {
 
 test('without faults, each address gets one owner', async () => {
   const failures = await race(() => someWinners(200));
-  expect([...failures].filter((code) => code !== '40P01')).toEqual(['23505']);
+  expect([...failures]).toEqual(['23505']);
   expect(owners.size).toBe(round);
   await expectOneOwnerEach();
 });

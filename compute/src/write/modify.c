@@ -121,6 +121,7 @@ kluster_new_modify(EState *estate, ResultRelInfo *target, List *columns)
 	modify->guards = columns == NIL ? NIL : kluster_index_guards(modify->relation);
 	modify->outer = kluster_outer_modifies(estate, RelationGetRelid(modify->relation));
 	modify->running_in = GetCurrentSubTransactionId();
+	kluster_give_triggers_whole_oids(target->ri_TrigDesc, RelationGetRelid(modify->relation));
 	kluster_take_after_triggers(estate, target);
 	kluster_take_before_triggers(estate, target);
 	kluster_begin_changing(estate);
@@ -176,28 +177,38 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 		kluster_begin_stored_rows(modify);
 }
 
+/* PostgreSQL has computed the generated columns with the OID of the part. */
+static void
+show_whole_oid(const KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
+{
+	if (!OidIsValid(modify->whole_oid))
+		return;
+	row->tts_tableOid = modify->whole_oid;
+	if (modify->relation->rd_att->constr->has_generated_stored)
+		ExecComputeStoredGenerated(target, modify->estate, row, CMD_INSERT);
+}
+
 void
 kluster_check_policies(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row, WCOKind kind)
 {
-	if (target->ri_WithCheckOptions != NIL)
-		ExecWithCheckOptions(kind, target, row, modify->estate);
+	Oid own = row->tts_tableOid;
+
+	if (target->ri_WithCheckOptions == NIL)
+		return;
+	if (kind != WCO_RLS_CONFLICT_CHECK)
+		show_whole_oid(modify, target, row);
+	ExecWithCheckOptions(kind, target, row, modify->estate);
+	row->tts_tableOid = own;
 }
 
 void
 kluster_check_constraints(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row, EState *estate)
 {
-	const TupleConstr *constraints = modify->relation->rd_att->constr;
 	Oid own = row->tts_tableOid;
 
-	if (constraints == NULL)
+	if (modify->relation->rd_att->constr == NULL)
 		return;
-	if (OidIsValid(modify->whole_oid))
-	{
-		row->tts_tableOid = modify->whole_oid;
-		/* PostgreSQL has computed them with the OID of the part. */
-		if (constraints->has_generated_stored)
-			ExecComputeStoredGenerated(target, estate, row, CMD_INSERT);
-	}
+	show_whole_oid(modify, target, row);
 	ExecConstraints(target, row, estate);
 	row->tts_tableOid = own;
 }

@@ -235,8 +235,9 @@ check_new_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
 
 	row->tts_tableOid =
 		OidIsValid(modify->whole_oid) ? modify->whole_oid : RelationGetRelid(modify->relation);
+	/* All of them: PostgreSQL 15 keeps its first choice for the new rows of this partition. */
 	if (modify->relation->rd_att->constr != NULL && modify->relation->rd_att->constr->has_generated_stored)
-		ExecComputeStoredGenerated(target, modify->estate, row, CMD_UPDATE);
+		ExecComputeStoredGenerated(target, modify->estate, row, CMD_INSERT);
 	row->tts_tableOid = RelationGetRelid(modify->relation);
 	destination.part = kluster_other_part(modify->owner, target, &destination.row);
 	if (destination.part == NULL && modify->relation->rd_rel->relispartition &&

@@ -145,3 +145,39 @@ K: alter table t set (distribute_by = id, partitions = 2)
 alter table t add primary key using index ready, alter id type bigint
 B: select conname, pg_get_constraintdef(oid) from pg_constraint where conrelid = 't'::regclass
 B: insert into t values (2)
+
+-- case: tableoid-in-trigger-condition
+create table t (id int primary key, v int); insert into t values (1, 10), (2, 20), (3, 30), (4, 40)
+create table log (id int); create function f() returns trigger language plpgsql as $$begin insert into log values (new.id); return new; end$$
+create trigger g after update on t for each row when (old.tableoid = 't'::regclass) execute function f()
+K: alter table t set (distribute_by = id, partitions = 2)
+update t set v = 0
+table log
+
+-- case: tableoid-generated-under-policy
+create table t (id int primary key, v int, own bool generated always as (tableoid = 't'::regclass and v > 0) stored); insert into t values (1, 1)
+K: alter table t set (distribute_by = id, partitions = 2)
+alter table t enable row level security, force row level security; create policy p on t using (own)
+insert into t values (3, 3)
+update t set v = 2
+B: table t
+
+-- case: generated-in-upsert-that-updates-inserts-and-moves
+create table t (id int primary key, k int, v int, w int, a int generated always as (v * 2) stored, b int generated always as (w * 2) stored); insert into t values (1, 1, 1, 1), (3, 3, 3, 3)
+K: alter table t set (distribute_by = k, partitions = 2)
+insert into t values (1, 1, 5, 5), (2, 2, 6, 6), (3, 1, 7, 7), (4, 4, 8, 8) on conflict (id) do update set v = excluded.v, k = excluded.k returning *
+B: table t
+
+-- case: drop-column-cascades-to-key
+create table o (a serial, b int); create domain d as int default nextval('o_a_seq'); create table t (id d, v int)
+insert into t values (1, 10), (2, 20), (3, 30), (4, 40)
+K: alter table t set (distribute_by = id, partitions = 2)
+alter table o drop a cascade
+B: table t
+
+-- case: drop-view-type-through-its-rule
+create table o (a int); create view w as select a from o; create function f(w) returns int language sql as 'select 1'; create domain d as int default f(null); create table t (id d, v int)
+insert into t values (1, 10), (2, 20), (3, 30), (4, 40)
+K: alter table t set (distribute_by = id, partitions = 2)
+drop table o cascade
+B: table t

@@ -96,6 +96,20 @@ kluster_give_policies_whole_oids(Query *query)
 	}
 }
 
+void
+kluster_give_triggers_whole_oids(TriggerDesc *triggers, Oid relid)
+{
+	for (int i = 0; triggers != NULL && i < triggers->numtriggers; i++)
+	{
+		Trigger *trigger = &triggers->triggers[i];
+
+		if (trigger->tgqual != NULL && strstr(trigger->tgqual, TABLE_OID) != NULL)
+			trigger->tgqual =
+				nodeToString(replace_in(replace_in(stringToNode(trigger->tgqual), PRS2_OLD_VARNO, relid),
+										PRS2_NEW_VARNO, relid));
+	}
+}
+
 Oid
 kluster_whole_oid_for(Relation relation)
 {
