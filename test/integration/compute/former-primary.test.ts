@@ -102,14 +102,16 @@ it('commits no duplicate, orphan or write skew on the word of a former primary',
     takeOnlyShift('day', 'night'),
   ];
   const outcomes = Promise.all(mistaken.map(async (text) => outcomeOf(await cutOff.session(), { text })));
-  const raising = "SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT INTO %kluster_term%'";
-  await expect.poll(() => rowsAt(informed, 2, raising), { timeout: 30_000 }).toHaveLength(mistaken.length);
+  const stuck =
+    "SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO REGEXP '^(INSERT INTO .*kluster_term|XA PREPARE)'";
+  await expect.poll(() => rowsAt(informed, 2, stuck), { timeout: 30_000 }).toHaveLength(mistaken.length);
   await expect.poll(() => at(former, readSemiSync)).toMatchObject({ waiting: 1 });
   // What needs nothing of that shard goes on.
   await two.query('INSERT INTO parent VALUES (2)');
 
   await announceSuccessor(two, 2);
-  for (const { error } of await outcomes) expect(['40001', '23505']).toContain(error);
+  // The first that meets the higher term tells the others, which may then wait before their check or their prepare.
+  for (const { error } of await outcomes) expect(['40001', '08006', '23503', '23505']).toContain(error);
   await two.query('INSERT INTO account VALUES (4, 1)');
   const { rows } = await two.query(`SELECT ARRAY(SELECT id FROM account ORDER BY id) AS accounts,
     ARRAY(TABLE parent ORDER BY id) AS parents, ARRAY(TABLE day) AS days, ARRAY(TABLE pet) AS pets`);
