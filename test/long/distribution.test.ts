@@ -102,6 +102,17 @@ async function killAt(point: string, statement: string): Promise<void> {
   await expectHealthy(installation.client, patienceMs, isIdle);
 }
 
+async function loseCopiedRow(): Promise<void> {
+  const { primary } = (await probe.cluster(cluster.id)).shards[1] ?? expect.fail('there is no shard');
+  const copy = (await cluster.leftovers()).at(-1) ?? expect.fail('there is no copy');
+  // A copy under a lock is not compared, because nothing else writes to it or to its table.
+  expect(await cluster.row('SELECT online FROM kluster.table_changes')).toEqual({ online: true });
+  await probe.onStorage(primary, async (session) => {
+    await session.query(`DELETE FROM \`postgres_$$_public\`.${copy} LIMIT 1`);
+    expect(await session.query('SELECT 1 FROM DUAL WHERE ROW_COUNT() = 1')).toHaveLength(1);
+  });
+}
+
 describe('beside writers', () => {
   withCluster({});
 
@@ -147,11 +158,7 @@ describe('beside writers', () => {
   it('finds a row that the copy has lost', async () => {
     await create('robbed');
     const held = await cluster.hold(distribute('robbed'));
-    const { primary } = (await probe.cluster(cluster.id)).shards[1] ?? expect.fail('there is no shard');
-    const copy = (await cluster.leftovers()).at(-1) ?? expect.fail('there is no copy');
-    await probe.onStorage(primary, (session) =>
-      session.query(`DELETE FROM \`postgres_$$_public\`.${copy} LIMIT 1`),
-    );
+    await loseCopiedRow();
     await held.open();
     expect(String(await held.outcome)).toContain('are different in the copy');
     expect(await stateOf('robbed')).toEqual({ n: tableRows, shards: 0 });
@@ -289,11 +296,7 @@ describe('a distributed table changes beside writers', () => {
     await expect(reader.query('SELECT count(*) FROM watched')).rejects.toMatchObject({ code: '40001' });
     await reader.query('ROLLBACK; UPDATE watched SET n = 0');
     const held = await cluster.hold('ALTER TABLE watched SET (shard = all)');
-    const { primary } = (await probe.cluster(cluster.id)).shards[1] ?? expect.fail('there is no shard');
-    const copy = (await cluster.leftovers()).at(-1) ?? expect.fail('there is no copy');
-    await probe.onStorage(primary, (session) =>
-      session.query(`DELETE FROM \`postgres_$$_public\`.${copy} LIMIT 1`),
-    );
+    await loseCopiedRow();
     await held.open();
     expect(String(await held.outcome)).toContain('are different in the copy');
     expect(await stateOf('watched')).toEqual({ n: tableRows, shards: 2 });

@@ -168,7 +168,7 @@ it('an index is built on the new primary if the old one stops answering', async 
   const shard = await shardThatFreezes();
   const session = await connectedSession();
   const waiting =
-    "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for table metadata%'";
+    "SELECT ID AS id FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for table metadata%'";
   const server = node.shards[1] ?? expect.fail('no such shard');
   const { hostaddr, port, user, password } = server.options('mysql');
   await withMysql({ hostaddr, port, user, password }, AbortSignal.timeout(30_000), async (mysql) => {
@@ -177,8 +177,12 @@ it('an index is built on the new primary if the old one stops answering', async 
     created.catch(() => undefined);
     await expect.poll(() => mysql.query(waiting), { timeout: 10_000, interval: 10 }).toHaveLength(1);
     shard.freeze();
-    await mysql.query('UNLOCK TABLES');
+    // The server is the same one, so the first statement would build the index too.
+    const first = (await mysql.query(waiting))[0]?.['id'];
     await moveShard(server);
+    const isRepeated = async () => (await mysql.query(waiting)).some((row) => row['id'] !== first);
+    await expect.poll(isRepeated, { timeout: 10_000, interval: 10 }).toBe(true);
+    await mysql.query('UNLOCK TABLES');
     await created;
     const index = "SELECT 1 FROM information_schema.STATISTICS WHERE INDEX_NAME = 'backwards'";
     expect(await mysql.query(index)).toHaveLength(1);

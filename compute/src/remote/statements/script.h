@@ -7,7 +7,7 @@
  * - A statement that waits for a metadata lock makes all later statements on its table wait. So it is interrupted after a
  *   moment, and repeated after a pause.
  * - A SELECT is a question. If it returns a number, so many of the next statements are skipped. A script with a question
- *   must be written so that it can start again at any point. It does so after a failover.
+ *   must be written so that it can start again at any point. It does so after a failover or a lost connection.
  */
 #ifndef KLUSTER_SCRIPT_H
 #define KLUSTER_SCRIPT_H
