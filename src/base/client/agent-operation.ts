@@ -54,6 +54,21 @@ export async function runOperation(
   throw fromReport(view.error);
 }
 
+/** The error with which an operation has ended; null if it has none, or is unknown. `runOperation` would begin it again. */
+export async function failureOf(
+  host: OperationHost,
+  key: string,
+  signal: AbortSignal,
+): Promise<Error | null> {
+  try {
+    const { error } = await host.operation(key, { signal });
+    return error === null ? null : fromReport(error);
+  } catch (error) {
+    if (error instanceof KlusterError && error.kind === 'operation_not_found') return null;
+    throw error;
+  }
+}
+
 const mostRestarts = 3;
 
 /** The returned function tells whether the agent has begun the work again and again without getting further. That is no progress. */

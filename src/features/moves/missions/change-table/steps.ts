@@ -1,4 +1,4 @@
-import { runOperation } from '../../../../base/client/agent-operation.ts';
+import { failureOf, runOperation } from '../../../../base/client/agent-operation.ts';
 import { linkedSignal } from '../../../../base/core/abort.ts';
 import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { clusterId } from '../../../../base/core/ids.ts';
@@ -95,6 +95,9 @@ async function drive(context: Context, prepared: ChangePrepared): Promise<void> 
     mailbox,
   };
   try {
+    // It may have failed while no stage was watching.
+    const failure = await failureOf(host, operationOf(context), signal);
+    if (failure !== null && !isPassingFault(failure)) throw failure;
     await runOperation(host, { key: operationOf(context), kind: 'rewrite-table', request }, signal);
   } catch (error) {
     if (!signal.aborted && !isPassingFault(error))
