@@ -19,6 +19,7 @@ int kluster_partitions = 16;
 int kluster_test_key = KLUSTER_NO_TEST_KEY;
 bool kluster_allow_moves = true;
 int kluster_small_table_rows = 1000;
+int kluster_long_build_rows = 1000000;
 bool kluster_online_rewrites = true;
 bool kluster_online_rewrites_only = false;
 char *kluster_write_pass = NULL;
@@ -90,6 +91,11 @@ kluster_define_ddl_settings(void)
 	DefineCustomStringVariable("kluster.write_pass",
 							   "Lets a session change a database whose gate has this pass.", NULL,
 							   &kluster_write_pass, "", PGC_SUSET, 0, NULL, NULL, NULL);
+	DefineCustomIntVariable(
+		"kluster.long_build_rows",
+		"Rows from which an index is built in small transactions, so that no failover waits for it.",
+		"-1 lets a shard build every index with one statement.", &kluster_long_build_rows, 1000000, -1,
+		PG_INT32_MAX, PGC_USERSET, 0, NULL, NULL, NULL);
 	DefineCustomIntVariable(
 		"kluster.small_table_rows",
 		"Rows that a shard may copy or index for a change that PostgreSQL makes without reading them.", NULL,

@@ -18,6 +18,7 @@
 #include "base/compat.h"
 #include "index/codec/encoder.h"
 #include "index/index_release.h"
+#include "index/virtual_key.h"
 
 static bool
 is_changeable_function(Oid function, void *context)
@@ -102,6 +103,8 @@ kluster_is_current_version(const char *stored, const KlusterIndexDefinition *def
 {
 	const char *version = kluster_codec_version(definition, kind);
 
+	if (strcmp(stored, KLUSTER_VIRTUAL_VERSION) == 0)
+		return *version == '\0';
 	/* Earlier extensions did not write the word. Any PostgreSQL up to this one may have filled their columns. */
 	if (strcmp(stored, version) == 0)
 		return KLUSTER_HAS_FIRST_STEMMERS || !depends_on_release(definition, kind);

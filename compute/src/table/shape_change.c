@@ -9,6 +9,8 @@
 
 #include "base/assertion.h"
 #include "base/quote.h"
+#include "index/virtual_key.h"
+#include "table/keys/key_formula.h"
 #include "table/keys/key_lock.h"
 #include "table/keys/key_size.h"
 #include "table/keys/overflow.h"
@@ -30,10 +32,13 @@ typedef enum Stage
 {
 	DROP_KEY_LOCK,
 	DROP_STAMPS,
+	DROP_VIRTUAL_KEYS,
+	DROP_VIRTUAL_COLUMNS,
 	DROP_KEYS,
 	WIDEN_COLUMNS,
 	RENAME_COLUMNS,
 	ADD_COLUMNS,
+	ADD_VIRTUAL_COLUMNS,
 	ADD_KEYS,
 	RENAME_FOR_LAYERS,
 	ADD_LAYERS,
@@ -499,6 +504,32 @@ compare_keys(Change *change)
 			add_key(change, &change->after->keys[i]);
 }
 
+/* Unlike stored index columns, they are dropped at once: MySQL would refuse later changes of the columns that they read. */
+static void
+compare_virtual_keys(Change *change, bool adds)
+{
+	const KlusterTableShape *shape = adds ? change->after : change->before;
+	const KlusterTableShape *other = adds ? change->before : change->after;
+	Clauses *columns = &change->stages[adds ? ADD_VIRTUAL_COLUMNS : DROP_VIRTUAL_COLUMNS];
+	Clauses *keys = &change->stages[adds ? ADD_KEYS : DROP_VIRTUAL_KEYS];
+	ListCell *cell;
+
+	foreach(cell, kluster_virtual_keys(shape->index_columns))
+	{
+		const KlusterIndexColumn *column = lfirst(cell);
+		const KlusterIndexColumn *same =
+			kluster_named_index_column(kluster_virtual_keys(other->index_columns), column->name);
+		char *text = kluster_virtual_key_text("ADD COLUMN ", shape, column);
+
+		if (same != NULL && strcmp(kluster_virtual_key_text("ADD COLUMN ", other, same), text) == 0)
+			continue;
+		clause(adds ? &columns->now : &columns->back, text);
+		clause(adds ? &columns->back : &columns->now, kluster_drop_virtual_key_text(column));
+		kluster_append_index_column_key(clause(adds ? &keys->now : &keys->back, "ADD "), column);
+		named_clause(adds ? &keys->back : &keys->now, "DROP INDEX ", column->name);
+	}
+}
+
 /* A table has the hidden key as long as it has no primary key. */
 static void
 compare_hidden_key(Change *change)
@@ -696,6 +727,8 @@ kluster_shape_change(const KlusterTableShape *before, const KlusterTableShape *a
 	change.is_one_step = needs_one_step(&change);
 	compare_foreign_keys(&change);
 	compare_keys(&change);
+	compare_virtual_keys(&change, false);
+	compare_virtual_keys(&change, true);
 	compare_hidden_key(&change);
 	compare_stamps(&change);
 	compare_columns(&change);
@@ -714,6 +747,7 @@ kluster_shape_change(const KlusterTableShape *before, const KlusterTableShape *a
 								before->foreign_key_count + after->foreign_key_count == 0 &&
 								!kluster_rewrites_for_keys(before, after);
 		step->changes_row = i == ADD_COLUMNS || i == ADD_LAYERS || i == ADD_STAMPS || i == DROP_STAMPS ||
+							i == ADD_VIRTUAL_COLUMNS || i == DROP_VIRTUAL_COLUMNS ||
 							(i == RENAME_COLUMNS && change.at_commit.len > 0);
 		step->then = text_or_null(&change.stages[i].then);
 		step->back = text_or_null(&change.stages[i].back);

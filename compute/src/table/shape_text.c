@@ -9,6 +9,8 @@
 #include "lib/stringinfo.h"
 
 #include "base/quote.h"
+#include "index/virtual_key.h"
+#include "table/keys/key_formula.h"
 #include "table/keys/key_lock.h"
 #include "table/keys/key_size.h"
 #include "table/keys/overflow.h"
@@ -167,12 +169,12 @@ kluster_append_index_column_key(StringInfo out, const KlusterIndexColumn *column
 
 /* `describe`: one of the two functions above. */
 static void
-append_for_index_columns(StringInfo out, const KlusterTableShape *shape,
+append_for_index_columns(StringInfo out, const List *columns,
 						 void (*describe)(StringInfo, const KlusterIndexColumn *))
 {
 	const ListCell *cell;
 
-	foreach(cell, shape->index_columns)
+	foreach(cell, columns)
 	{
 		appendStringInfoString(out, ", ");
 		describe(out, lfirst(cell));
@@ -184,6 +186,9 @@ kluster_create_table_text(const KlusterTableShape *shape, const char *mark)
 {
 	StringInfoData out;
 	const char *separator = "";
+	List *stored = kluster_without_virtual(shape->index_columns);
+	List *computed = kluster_virtual_keys(shape->index_columns);
+	ListCell *cell;
 
 	initStringInfo(&out);
 	appendStringInfo(&out, "CREATE TABLE %s (", kluster_table_text(shape->database, shape->table));
@@ -206,7 +211,9 @@ kluster_create_table_text(const KlusterTableShape *shape, const char *mark)
 			appendStringInfo(&out, ", %s", kluster_overflow_definition(&shape->columns[i]));
 	if (shape->column_count == 0)
 		appendStringInfoString(&out, ", " KLUSTER_NO_COLUMN_TEXT);
-	append_for_index_columns(&out, shape, kluster_append_index_column);
+	append_for_index_columns(&out, stored, kluster_append_index_column);
+	foreach(cell, computed)
+		appendStringInfo(&out, ", %s", kluster_virtual_key_text("", shape, lfirst(cell)));
 	if (shape->stamps != KLUSTER_NO_STAMPS)
 		appendStringInfoString(&out, ", " KLUSTER_BIRTH_TEXT ", " KLUSTER_ROW_VERSION_TEXT);
 	for (int i = 0; i < shape->key_count; i++)
@@ -215,7 +222,7 @@ kluster_create_table_text(const KlusterTableShape *shape, const char *mark)
 		kluster_append_key_definition(&out, shape, &shape->keys[i]);
 		separator = ", ";
 	}
-	append_for_index_columns(&out, shape, kluster_append_index_column_key);
+	append_for_index_columns(&out, list_concat(stored, computed), kluster_append_index_column_key);
 	if (shape->stamps == KLUSTER_INDEXED_STAMPS)
 		appendStringInfo(&out, ", %s", kluster_key_lock_text(shape));
 	for (int i = 0; i < shape->foreign_key_count; i++)

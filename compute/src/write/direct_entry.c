@@ -11,6 +11,7 @@
 #include "utils/rel.h"
 
 #include "base/quote.h"
+#include "index/virtual_key.h"
 #include "table/keys/overflow.h"
 #include "write/direct_entry.h"
 #include "write/written_column.h"
@@ -71,7 +72,7 @@ kluster_has_fixed_entries(Relation relation, const Bitmapset *assigned, Expr **v
 		if (values[number - 1] == NULL &&
 			kluster_longest_value(RelationGetRelid(relation), (AttrNumber) number) > 0)
 			return false;
-	foreach(cell, kluster_index_columns_on(relation, assigned))
+	foreach(cell, kluster_without_virtual(kluster_index_columns_on(relation, assigned)))
 		if (!is_fixed(lfirst(cell), values))
 			return false;
 	return !kluster_guards_need_rows(kluster_index_guards(relation), assigned, true);

@@ -6,6 +6,7 @@
 #include "utils/rel.h"
 
 #include "base/quote.h"
+#include "index/virtual_key.h"
 #include "table/keys/overflow.h"
 #include "table/layer.h"
 #include "write/written_column.h"
@@ -46,7 +47,7 @@ for_indexes(const List *index_columns, EState *estate)
 	List *columns = NIL;
 	const ListCell *cell;
 
-	foreach(cell, index_columns)
+	foreach(cell, kluster_without_virtual(index_columns))
 	{
 		const KlusterIndexColumn *stored = lfirst(cell);
 		KlusterWrittenColumn *column = palloc0(sizeof(KlusterWrittenColumn));

@@ -100,6 +100,91 @@ test.each([
   await expectLookup(one, "tags @> '{t7}'", [7, 2000]);
 });
 
+/** How much some counters of the first shard grow during a statement. */
+async function costOf(statement: string): Promise<{ rows: number; updates: number; copies: number }> {
+  const read = async () => {
+    const status = await rowsAt(node, 1, 'SHOW GLOBAL STATUS');
+    const of = (name: string) => Number(status.find((row) => row['Variable_name'] === name)?.['Value']);
+    const [table] = await rowsAt(
+      node,
+      1,
+      "SELECT SPACE FROM information_schema.INNODB_TABLES WHERE NAME LIKE '%/item'",
+    );
+    return { rows: of('Innodb_rows_updated'), updates: of('Com_update'), space: table?.['SPACE'] };
+  };
+  const before = await read();
+  await one.query(statement);
+  const after = await read();
+  return {
+    rows: after.rows - before.rows,
+    updates: after.updates - before.updates,
+    copies: Number(after.space !== before.space),
+  };
+}
+
+test('a build updates only the rows that the shard cannot index itself, and never copies the table', async () => {
+  await createItems('note text, PRIMARY KEY (id)');
+  for (const shift of ['1', '2', '3', '4'])
+    expect(await costOf(`CREATE INDEX ON item USING gin ((ARRAY[id + ${shift}]))`)).toEqual({
+      rows: 1200,
+      updates: 2,
+      copies: 0,
+    });
+  expect(await costOf('CREATE INDEX ON item (login) WHERE id % 100 = 0')).toEqual({
+    rows: 12,
+    updates: 2,
+    copies: 0,
+  });
+  for (const statement of [
+    'CREATE INDEX noted ON item (note, email)',
+    'CREATE INDEX CONCURRENTLY ON item (note DESC)',
+    'BEGIN; DROP INDEX noted; ROLLBACK',
+    'ALTER TABLE item ALTER email TYPE varchar(50)',
+    'ALTER TABLE item DROP note',
+  ])
+    expect({ statement, ...(await costOf(statement)) }).toEqual({
+      statement,
+      rows: 0,
+      updates: 0,
+      copies: 0,
+    });
+  await rowsAt(node, 1, `INSERT INTO ${stored} (id, login) VALUES (5000, 'Login100')`);
+  await expectLookup(one, "login = 'login100' AND id % 100 = 0", [100, 5000]);
+  await one.query('REINDEX TABLE item');
+  expect(await differences()).toEqual([]);
+});
+
+test('a shard computes the same sort keys as a compute node, also for the rows of other programs', async () => {
+  await createItems('t text, i int8, b bool, u uuid, d date, at timestamptz, PRIMARY KEY (id)');
+  await one.query(`INSERT INTO item (id, t, i, b, u, d, at) SELECT -n, t, i, i > 0, md5(t)::uuid, d, at FROM unnest(
+      ARRAY['', 'a ', 'ä😀', repeat('x', 254), repeat('x', 255), repeat('é', 40000)],
+      '{0, -1, 255, 256, -256, -257, -9223372036854775808, 9223372036854775807}'::int8[],
+      '{0001-01-01, 9999-12-31, 2000-01-01, 1999-12-31}'::date[],
+      '{infinity, -infinity, 0001-01-01 00:00:00.000001Z, 1999-12-31 23:59:59.999999Z}'::timestamptz[]
+    ) WITH ORDINALITY AS given (t, i, d, at, n);
+    CREATE INDEX by_t ON item (t); CREATE INDEX ON item (i DESC, b, u, d NULLS FIRST, at DESC NULLS LAST, t DESC)`);
+  await rowsAt(node, 1, `UPDATE ${stored} SET t = 'direct' WHERE id = 5`);
+  expect(await differences()).toEqual([]);
+  const two = await other.session();
+  const first = 'SELECT id FROM item ORDER BY t LIMIT 3';
+  expect(await column(two, first)).toEqual([-1, -2, 5]);
+  expect((await shardWork(two, () => two.query(first))).rowsRead).toBeLessThan(20);
+});
+
+test('a virtual sort key is lost with the name of its column, until REINDEX', async () => {
+  await createItems('note text, PRIMARY KEY (id)');
+  await one.query('UPDATE item SET note = id; CREATE INDEX noted ON item (note)');
+  await one.query('BEGIN; ALTER TABLE item RENAME note TO remark; ROLLBACK');
+  expect([await states(one), await differences()]).toEqual([[], []]);
+  await one.query('ALTER TABLE item RENAME note TO remark');
+  const two = await other.session();
+  expect([await states(two), await storedColumns()]).toEqual([['noted outdated'], []]);
+  await two.query("INSERT INTO item (id, remark) VALUES (0, '7')");
+  await expectLookup(two, "remark = '7'", [0, 7]);
+  await one.query('REINDEX TABLE item');
+  expect([await states(two), await differences()]).toEqual([[], []]);
+});
+
 test('an index that fails, is rolled back or is dropped leaves no column, and a rolled back drop leaves it right', async () => {
   await createItems();
   await expect(one.query('CREATE INDEX ON item ((1 / (id - 1100)))')).rejects.toMatchObject({

@@ -17,8 +17,14 @@
 #include "definitions/tables/ddl_moving.h"
 #include "definitions/tables/ddl_shards.h"
 #include "definitions/tables/ddl_track.h"
+#include "definitions/tables/long_build.h"
+#include "index/codec/terms.h"
+#include "index/virtual_key.h"
 #include "remote/statements/progress.h"
 #include "table/shape_text.h"
+
+/* A guess, for the time of a build. */
+#define TERMS_OF_ROW 50
 
 typedef void (*Describe)(StringInfo out, const KlusterIndexColumn *column);
 
@@ -62,15 +68,13 @@ add_steps(List *tables, const KlusterTableShape *shape, List *steps)
 
 /* One at a time, because MySQL would copy the table for a multi-valued index together with another change. */
 static List *
-index_steps(const List *columns, bool of_digests)
+index_steps(const List *columns)
 {
 	List *steps = NIL;
 	const ListCell *cell;
 
 	foreach(cell, columns)
-		if ((((const KlusterIndexColumn *) lfirst(cell))->kind == KLUSTER_DIGEST) == of_digests)
-			steps =
-				lappend(steps, copy_step((KlusterShapeStep){.now = clauses(list_make1(lfirst(cell)), "ADD ",
+		steps = lappend(steps, copy_step((KlusterShapeStep){.now = clauses(list_make1(lfirst(cell)), "ADD ",
 																		   kluster_append_index_column_key),
 															.back = clauses(list_make1(lfirst(cell)),
 																			"DROP INDEX ", append_name),
@@ -78,50 +82,114 @@ index_steps(const List *columns, bool of_digests)
 	return steps;
 }
 
-/* The terms of a row share their room, so the other columns have less of it now. */
 static List *
-with_other_terms(const KlusterTableShape *shape, const List *columns)
+of_kind(const List *columns, KlusterIndexKind kind)
 {
-	List *all = list_copy(columns);
-	bool has_terms = false;
+	List *found = NIL;
 	const ListCell *cell;
 
 	foreach(cell, columns)
-		has_terms = has_terms || ((const KlusterIndexColumn *) lfirst(cell))->kind == KLUSTER_TERMS;
-	foreach(cell, has_terms ? shape->index_columns : NIL)
-		if (((const KlusterIndexColumn *) lfirst(cell))->kind == KLUSTER_TERMS)
-			all = list_append_unique_ptr(all, lfirst(cell));
+		if (((const KlusterIndexColumn *) lfirst(cell))->kind == kind)
+			found = lappend(found, lfirst(cell));
+	return found;
+}
+
+/* The terms of a row share their room, so the other columns have less of it now. Mirrors have equal rows. */
+static List *
+with_overfull_terms(const KlusterTableShape *shape, const List *columns)
+{
+	List *all = list_copy(columns);
+	const ListCell *cell;
+
+	if (of_kind(columns, KLUSTER_TERMS) == NIL)
+		return all;
+	foreach(cell, of_kind(kluster_other_index_columns(shape->index_columns, columns), KLUSTER_TERMS))
+	{
+		const KlusterIndexColumn *other = lfirst(cell);
+
+		if (kluster_has_row(kluster_ddl_connection((uint32) linitial_int(kluster_shards_of(shape))),
+							psprintf("SELECT 1 FROM %s WHERE JSON_LENGTH(`%s`) > %d LIMIT 1",
+									 kluster_table_text(shape->database, shape->table), other->name,
+									 kluster_share_of_terms(other->definition))))
+			all = lappend(all, lfirst(cell));
+	}
 	return all;
 }
 
-/* Digests are indexed first, so that a duplicate is refused while its values are at hand. */
+static void
+append_with_first_entry(StringInfo out, const KlusterIndexColumn *column)
+{
+	kluster_append_index_column(out, column);
+	if (kluster_begins_outside(column))
+		appendStringInfoString(out, " DEFAULT ''");
+}
+
+static void
+append_lasting_default(StringInfo out, const KlusterIndexColumn *column)
+{
+	appendStringInfo(out, "`%s` SET DEFAULT NULL", column->name);
+}
+
+static KlusterShapeStep *
+column_step(const List *columns, bool has_rows)
+{
+	List *partial = NIL;
+	const ListCell *cell;
+
+	foreach(cell, has_rows ? columns : NIL)
+		if (kluster_begins_outside(lfirst(cell)))
+			partial = lappend(partial, lfirst(cell));
+	return copy_step(
+		(KlusterShapeStep){.now = clauses(columns, "ADD COLUMN ",
+										  has_rows ? append_with_first_entry : kluster_append_index_column),
+						   .then = partial == NIL ? NULL
+												  : clauses(partial, "ALTER COLUMN ", append_lasting_default),
+						   .back = clauses(columns, "DROP COLUMN ", append_name),
+						   .changes_row = true});
+}
+
+/* Digests, so that a duplicate is refused while its values are at hand. Terms, if their build would be a long statement. */
+static List *
+indexed_while_empty(const KlusterTableShape *shape, const List *columns, bool has_rows)
+{
+	List *terms = has_rows ? of_kind(columns, KLUSTER_TERMS) : NIL;
+
+	return list_concat(of_kind(columns, KLUSTER_DIGEST),
+					   terms != NIL && kluster_is_long_build(shape, TERMS_OF_ROW) ? terms : NIL);
+}
+
 static void
 add_columns(const List *shapes, const List *added)
 {
 	List *first = NIL;
 	List *last = NIL;
+	List *filled = NIL;
 	const ListCell *shape;
 	const ListCell *columns;
 
 	forboth(shape, shapes, columns, added)
 	{
-		KlusterShapeStep step = {.now = clauses(lfirst(columns), "ADD COLUMN ", kluster_append_index_column),
-								 .back = clauses(lfirst(columns), "DROP COLUMN ", append_name),
-								 .changes_row = true};
+		bool has_rows;
+		List *early;
 
 		if (lfirst(columns) == NIL)
 			continue;
-		first = add_steps(first, lfirst(shape), lcons(copy_step(step), index_steps(lfirst(columns), true)));
-		last = add_steps(last, lfirst(shape), index_steps(lfirst(columns), false));
-	}
-	kluster_do_steps(first);
-	forboth(shape, shapes, columns, added)
-		if (lfirst(columns) != NIL && kluster_has_rows(lfirst(shape)))
+		has_rows = kluster_has_rows(lfirst(shape));
+		if (has_rows)
 		{
 			/* They would take the new contents for changes of the rows. */
 			kluster_refuse_shard_triggers(lfirst(shape));
-			kluster_fill_index_columns(lfirst(shape), with_other_terms(lfirst(shape), lfirst(columns)));
+			filled = lappend(filled, lfirst(shape));
 		}
+		early = indexed_while_empty(lfirst(shape), lfirst(columns), has_rows);
+		first = add_steps(first, lfirst(shape),
+						  lcons(column_step(lfirst(columns), has_rows), index_steps(early)));
+		last = add_steps(last, lfirst(shape), index_steps(list_difference_ptr(lfirst(columns), early)));
+	}
+	kluster_do_steps(first);
+	forboth(shape, shapes, columns, added)
+		if (list_member_ptr(filled, lfirst(shape)))
+			kluster_fill_index_columns(lfirst(shape), with_overfull_terms(lfirst(shape), lfirst(columns)));
 	kluster_do_steps(last);
 }
 
@@ -176,6 +244,13 @@ plan_drop(const KlusterTableShape *shape, uint32 shard, const List *columns)
 	return works;
 }
 
+/* Virtual ones change together with the keys (table/shape_change.h). */
+static List *
+other_stored(const List *columns, const List *others)
+{
+	return kluster_without_virtual(kluster_other_index_columns(columns, others));
+}
+
 void
 kluster_change_index_columns(const List *befores, const List *afters)
 {
@@ -191,8 +266,8 @@ kluster_change_index_columns(const List *befores, const List *afters)
 	{
 		const KlusterTableShape *before = lfirst(former);
 		KlusterTableShape *after = lfirst(shape);
-		List *more = kluster_other_index_columns(after->index_columns, before->index_columns);
-		List *fewer = kluster_other_index_columns(before->index_columns, after->index_columns);
+		List *more = other_stored(after->index_columns, before->index_columns);
+		List *fewer = other_stored(before->index_columns, after->index_columns);
 
 		if (more == NIL && fewer == NIL)
 			continue;
@@ -230,8 +305,8 @@ kluster_adds_index_columns(void)
 		const KlusterTableShape *before = kluster_shape_at_shards(lfirst_oid(cell));
 		Relation table = table_open(lfirst_oid(cell), NoLock);
 
-		adds = adds || (before != NULL && kluster_other_index_columns(kluster_index_columns(table),
-																	  before->index_columns) != NIL);
+		adds = adds ||
+			   (before != NULL && other_stored(kluster_index_columns(table), before->index_columns) != NIL);
 		table_close(table, NoLock);
 	}
 	return adds;

@@ -106,8 +106,9 @@ attempt_repair(void *argument)
 	{
 		check->repaired =
 			kluster_read_index_rows(check->rows, "PRIMARY",
-									psprintf("%s FOR UPDATE SKIP LOCKED",
-											 kluster_rows_condition(check->rows->table, &rows, false)));
+									psprintf("%s ORDER BY %s FOR UPDATE SKIP LOCKED",
+											 kluster_rows_condition(check->rows->table, &rows, false),
+											 kluster_key_list(check->rows->table, false)));
 		foreach(cell, check->without_digests ? check->repaired : NIL)
 			for (int i = 0; i < list_length(check->rows->columns); i++)
 				if (column_at(check, i)->kind == KLUSTER_DIGEST &&

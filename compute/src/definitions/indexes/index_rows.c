@@ -18,12 +18,16 @@
 #include "definitions/rewrite/rewrite_row.h"
 #include "definitions/tables/table_size.h"
 #include "index/index_writer.h"
+#include "index/virtual_key.h"
 #include "remote/connection.h"
 #include "remote/statements/progress.h"
 #include "remote/statements/result.h"
 
 /* A statement is sent when it has this size. */
 #define STATEMENT_BYTES (1024 * 1024)
+
+/* MySQL tries the branches of a CASE one after the other, so rows are looked up in two levels. */
+#define ROWS_IN_GROUP 32
 
 KlusterIndexRows *
 kluster_begin_index_rows(KlusterTableShape *shape, const List *columns)
@@ -58,6 +62,22 @@ select_text(const KlusterIndexRows *rows, const char *index, const char *rest)
 	return sql.data;
 }
 
+bool
+kluster_begins_outside(const KlusterIndexColumn *column)
+{
+	return column->definition->predicate != NIL &&
+		   (column->kind == KLUSTER_SORT_KEY || column->kind == KLUSTER_SPAN);
+}
+
+/* Other entries are stored even if they seem right, because the shards of a mirrored table may differ after a lost connection. */
+static bool
+is_first_entry(const KlusterIndexColumn *column, const char *entry, const char *stored, Size length)
+{
+	if (column->kind == KLUSTER_DIGEST)
+		return stored == NULL && strcmp(entry, "NULL") == 0;
+	return stored != NULL && length == 0 && strcmp(entry, "X''") == 0;
+}
+
 /* `values` and `lengths`: those of the index columns. The garbage of the expressions stays in the memory of `estate`. */
 static void
 compute_row(KlusterIndexRow *row, const KlusterIndexRows *rows, const List *writers, TupleTableSlot *slot,
@@ -76,7 +96,8 @@ compute_row(KlusterIndexRow *row, const KlusterIndexRows *rows, const List *writ
 		initStringInfo(&entry);
 		kluster_append_index_entry(&entry, list_nth(writers, i), slot);
 		row->differs[i] =
-			!rows->compares || !kluster_has_right_entry(list_nth(writers, i), slot, values[i], lengths[i]);
+			rows->compares ? !kluster_has_right_entry(list_nth(writers, i), slot, values[i], lengths[i])
+						   : !is_first_entry(list_nth(rows->columns, i), entry.data, values[i], lengths[i]);
 		row->is_missing[i] = row->differs[i] && values[i] == NULL;
 		MemoryContextSwitchTo(caller);
 		row->entries[i] = pstrdup(entry.data);
@@ -151,53 +172,86 @@ kluster_next_index_rows(const KlusterIndexRows *rows, const char *index, const c
 											kluster_key_list(rows->table, false), KLUSTER_INDEX_BATCH_ROWS));
 }
 
-/* Ends the statement behind its rows, and sends it. */
+/* `keys`: kluster_key_row() of each row. */
 static void
-send_rows(const KlusterIndexRows *rows, StringInfo sql)
+append_choice(StringInfo sql, const KlusterIndexRows *rows, int position, const List *computed,
+			  const List *keys)
 {
-	int keys = list_length(rows->table->key);
+	const char *name = ((const KlusterIndexColumn *) list_nth(rows->columns, position))->name;
+	char *key = kluster_key_list(rows->table, false);
+
+	appendStringInfo(sql, "t.`%s` = CASE", name);
+	for (int first = 0; first < list_length(keys); first += ROWS_IN_GROUP)
+	{
+		int end = Min(first + ROWS_IN_GROUP, list_length(keys));
+
+		appendStringInfo(sql, " WHEN (%s) <= %s THEN CASE", key, (char *) list_nth(keys, end - 1));
+		for (int i = first; i < end; i++)
+			appendStringInfo(sql, " WHEN (%s) = %s THEN %s", key, (char *) list_nth(keys, i),
+							 ((const KlusterIndexRow *) list_nth(computed, i))->entries[position]);
+		appendStringInfoString(sql, " END");
+	}
+	appendStringInfoString(sql, " END");
+}
+
+/* A join with a list of values would read each row twice, and compute the multi-valued indexes of the table each time. */
+static void
+send_rows(const KlusterIndexRows *rows, const List *computed)
+{
+	const char *separator = " SET ";
+	StringInfoData sql;
+	List *keys = NIL;
 	const ListCell *cell;
 
-	appendStringInfo(sql, ") AS n STRAIGHT_JOIN %s FORCE INDEX (PRIMARY)",
-					 kluster_aliased(rows->table, false));
-	for (int i = 0; i < keys; i++)
-	{
-		appendStringInfoString(sql, i == 0 ? " ON t." : " AND t.");
-		kluster_append_identifier(sql, kluster_key_in_copy(rows->table, i));
-		appendStringInfo(sql, " = n.column_%d", i);
-	}
+	foreach(cell, computed)
+		keys = lappend(keys, kluster_key_row(((const KlusterIndexRow *) lfirst(cell))->key));
+	initStringInfo(&sql);
+	appendStringInfo(&sql, "UPDATE %s FORCE INDEX (PRIMARY)", kluster_aliased(rows->table, false));
 	foreach(cell, rows->columns)
 	{
-		appendStringInfoString(sql, foreach_current_index(cell) == 0 ? " SET t." : ", t.");
-		kluster_append_identifier(sql, ((const KlusterIndexColumn *) lfirst(cell))->name);
-		appendStringInfo(sql, " = n.column_%d", keys + foreach_current_index(cell));
+		if (kluster_is_virtual_key(lfirst(cell)))
+			continue;
+		appendStringInfoString(&sql, separator);
+		append_choice(&sql, rows, foreach_current_index(cell), computed, keys);
+		separator = ", ";
 	}
-	foreach(cell, rows->table->shards)
-		kluster_execute(kluster_ddl_connection((uint32) lfirst_int(cell)), sql->data, NULL);
-	resetStringInfo(sql);
+	appendStringInfo(&sql, " WHERE %s",
+					 kluster_rows_condition(rows->table, &(KlusterRows){.keys = keys}, false));
+	if (rows->lanes != NULL)
+		kluster_send_in_lane(rows->lanes, sql.data);
+	else
+		foreach(cell, rows->table->shards)
+			kluster_execute(kluster_ddl_connection((uint32) lfirst_int(cell)), sql.data, NULL);
+	pfree(sql.data);
 }
 
 void
 kluster_store_index_rows(const KlusterIndexRows *rows, const List *computed)
 {
-	StringInfoData sql;
+	List *piece = NIL;
+	Size bytes = 0;
 	const ListCell *cell;
 	const ListCell *part;
 
-	initStringInfo(&sql);
-	foreach(cell, computed)
+	foreach(cell, kluster_without_virtual(rows->columns) == NIL ? NIL : computed)
 	{
-		const KlusterIndexRow *row = lfirst(cell);
+		KlusterIndexRow *row = lfirst(cell);
 
-		appendStringInfoString(&sql, sql.len == 0 ? "UPDATE (VALUES ROW(" : ", ROW(");
-		foreach(part, row->key)
-			appendStringInfo(&sql, "%s, ", (char *) lfirst(part));
+		if (memchr(row->differs, true, list_length(rows->columns)) == NULL)
+			continue;
+		piece = lappend(piece, row);
 		for (int i = 0; i < list_length(rows->columns); i++)
-			appendStringInfo(&sql, "%s%s", i == 0 ? "" : ", ", row->entries[i]);
-		appendStringInfoChar(&sql, ')');
-		if (sql.len >= STATEMENT_BYTES || cell == list_last_cell(computed))
-			send_rows(rows, &sql);
+			bytes += strlen(row->entries[i]);
+		foreach(part, row->key)
+			bytes += strlen(lfirst(part)) * (list_length(rows->columns) + 1);
+		if (bytes < STATEMENT_BYTES)
+			continue;
+		send_rows(rows, piece);
+		piece = NIL;
+		bytes = 0;
 	}
+	if (piece != NIL)
+		send_rows(rows, piece);
 }
 
 typedef struct Batch
@@ -207,7 +261,6 @@ typedef struct Batch
 	List *computed;
 } Batch;
 
-/* After a lost connection, the shards of a mirrored table may differ. So all rows are stored, also those that seem right. */
 static void
 fill_batch(void *argument)
 {
@@ -217,10 +270,22 @@ fill_batch(void *argument)
 	kluster_store_index_rows(batch->rows, batch->computed);
 }
 
-void
-kluster_fill_index_columns(KlusterTableShape *shape, const List *columns)
+/* The error about a duplicate needs the values of its batch, and two statements could wait for each other in a unique index. */
+static bool
+can_use_lanes(const KlusterIndexRows *rows)
 {
-	Batch batch = {.rows = kluster_begin_index_rows(shape, columns)};
+	const ListCell *cell;
+
+	foreach(cell, rows->columns)
+		if (((const KlusterIndexColumn *) lfirst(cell))->kind == KLUSTER_DIGEST)
+			return false;
+	return list_length(rows->table->shards) == 1;
+}
+
+static void
+fill_batches(KlusterTableShape *shape, KlusterIndexRows *rows, KlusterLanes *lanes)
+{
+	Batch batch = {.rows = rows};
 	KlusterPace *pace = kluster_begin_pace();
 	MemoryContext caller = CurrentMemoryContext;
 	MemoryContext former = NULL;
@@ -245,7 +310,27 @@ kluster_fill_index_columns(KlusterTableShape *shape, const List *columns)
 		if (former != NULL)
 			MemoryContextDelete(former);
 		former = own;
+		/* Only now, because a single batch is not worth a connection. */
+		rows->lanes = can_use_lanes(rows) ? lanes : NULL;
 	} while (list_length(batch.computed) == KLUSTER_INDEX_BATCH_ROWS);
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(former);
+}
+
+void
+kluster_fill_index_columns(KlusterTableShape *shape, const List *columns)
+{
+	KlusterIndexRows *rows = kluster_begin_index_rows(shape, columns);
+	KlusterLanes *lanes = kluster_begin_lanes((uint32) linitial_int(rows->table->shards));
+
+	PG_TRY();
+	{
+		fill_batches(shape, rows, lanes);
+		kluster_await_lanes(lanes);
+	}
+	PG_FINALLY();
+	{
+		kluster_close_lanes(lanes);
+	}
+	PG_END_TRY();
 }

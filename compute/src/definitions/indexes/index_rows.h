@@ -8,14 +8,16 @@
 
 #include "postgres.h"
 
+#include "definitions/indexes/fill_lanes.h"
 #include "definitions/rewrite/rewrite_plan.h"
 
 typedef struct KlusterIndexRows
 {
 	KlusterRewrite *table; /* its key, and the sources of the columns as fields */
 	const List *columns;   /* of KlusterIndexColumn */
-	bool compares;		   /* otherwise every row differs */
+	bool compares;		   /* otherwise a row differs unless a new column has its entry already */
 	bool sees_own_rows;	   /* reads within the transaction */
+	KlusterLanes *lanes;   /* NULL: rows are stored at once */
 } KlusterIndexRows;
 
 typedef struct KlusterIndexRow
@@ -41,8 +43,11 @@ extern List *kluster_next_index_rows(const KlusterIndexRows *rows, const char *i
 /* A batch with fewer rows is the last one. */
 #define KLUSTER_INDEX_BATCH_ROWS 1000
 
-/* Stores the entries of the rows on all shards of the table. */
+/* Stores the entries of the rows, which are in the order of the key, on all shards of the table. */
 extern void kluster_store_index_rows(const KlusterIndexRows *rows, const List *computed);
+
+/* Does a new column give the existing rows the entry for "outside of the predicate"? Then these need no update. */
+extern bool kluster_begins_outside(const KlusterIndexColumn *column);
 
 /* Fills new columns of a table that nobody can write to. */
 extern void kluster_fill_index_columns(KlusterTableShape *shape, const List *columns);

@@ -21,6 +21,7 @@
 #include "definitions/keys/ddl_overflow.h"
 #include "index/index_column.h"
 #include "index/index_release.h"
+#include "index/virtual_key.h"
 #include "table/table_shape.h"
 
 typedef void (*Describe)(ReturnSetInfo *result, Relation table, Relation index);
@@ -100,8 +101,11 @@ describe_state(ReturnSetInfo *result, Relation table, Relation index)
 	else if (outdated != NULL)
 	{
 		texts[0] = "outdated";
-		texts[1] = psprintf("it was built for \"%s\", and this compute node has \"%s\"", outdated->version,
-							kluster_column_version(outdated->definition, outdated->kind));
+		texts[1] =
+			kluster_is_virtual_key(outdated)
+				? "it does not serve ORDER BY since one of its columns was renamed"
+				: psprintf("it was built for \"%s\", and this compute node has \"%s\"", outdated->version,
+						   kluster_column_version(outdated->definition, outdated->kind));
 	}
 	else if (kluster_needs_renewal(table, index))
 	{

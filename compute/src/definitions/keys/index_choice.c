@@ -6,7 +6,9 @@
 #include "access/genam.h"
 #include "access/relation.h"
 #include "access/table.h"
+#include "access/xact.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_inherits.h"
 #include "catalog/pg_type.h"
 #include "commands/defrem.h"
 #include "common/hashfn.h"
@@ -25,15 +27,19 @@
 #include "definitions/keys/ddl_unique.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
+#include "definitions/log/ddl_store.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/tables/owner_query.h"
 #include "definitions/tables/table_size.h"
 #include "index/index_column.h"
 #include "index/index_release.h"
+#include "index/virtual_key.h"
 #include "table/compute_key.h"
 #include "table/keys/earlier_key.h"
 #include "table/keys/key_form.h"
+#include "table/keys/key_formula.h"
+#include "table/keys/shape_key.h"
 #include "table/options.h"
 
 #define HASH_DECISION "hash indexes"
@@ -135,6 +141,43 @@ number_for(const char *name)
 										kluster_track_seed());
 }
 
+/*
+ * MySQL sorts the hidden columns of multi-valued indexes by name, and copies the table for one that does not come last. So these names
+ * end with "t" and a growing number, behind those of earlier versions. The time puts it behind columns that are dropped at the commit.
+ */
+static char *
+last_terms_name(Relation table, const char *name)
+{
+	int stem = (int) (strrchr(name, '_') + 1 - name);
+	uint64 number = (uint64) Max(GetCurrentTransactionStartTimestamp() / 1000, 0);
+	ListCell *cell;
+
+	foreach(cell, kluster_index_columns(table))
+	{
+		const KlusterIndexColumn *other = lfirst(cell);
+
+		if (other->kind == KLUSTER_TERMS && other->name[stem] == 't')
+			number = Max(number, strtoull(other->name + stem + 1, NULL, 16) + 1);
+	}
+	return psprintf("%.*st%011llx_%s", stem, name, (unsigned long long) number, name + stem);
+}
+
+/* No constraint may depend on a key that can be lost. */
+static bool
+could_be_virtual(Relation table, Relation index, const KlusterIndexColumn *column)
+{
+	return column->kind == KLUSTER_SORT_KEY && *column->version == '\0' && !index->rd_index->indisunique &&
+		   !index->rd_index->indisexclusion && kluster_has_index_at_shard(index) &&
+		   kluster_key_formula(kluster_read_columns(table), column->definition) != NULL;
+}
+
+/* A small table gains nothing that would be worth the limits of a virtual column. */
+static bool
+gains_by_virtual_key(const KlusterTableShape *before)
+{
+	return before != NULL && kluster_is_large(before) && !kluster_store_has_nodes_before(9);
+}
+
 static List *
 new_columns(Relation index)
 {
@@ -153,21 +196,32 @@ new_columns(Relation index)
 															   (KlusterIndexKind) lfirst_int(cell),
 															   number_for(RelationGetRelationName(index)));
 		const KlusterIndexColumn *abandoned = abandoned_column(table, column);
+		bool can_be_virtual = could_be_virtual(table, index, column);
 
-		if (abandoned != NULL)
+		if (abandoned != NULL && (can_be_virtual || !kluster_is_virtual_key(abandoned)))
+		{
 			column->name = abandoned->name;
+			if (kluster_is_virtual_key(abandoned))
+				column->version = abandoned->version;
+		}
+		else if (column->kind == KLUSTER_TERMS)
+			column->name = last_terms_name(table, column->name);
+		else if (can_be_virtual && gains_by_virtual_key(before))
+			column->version = KLUSTER_VIRTUAL_VERSION;
 		columns = lappend(columns, column);
 	}
 	table_close(table, NoLock);
 	return columns;
 }
 
-/* A row whose key changes can escape the filling. Searches would still find it, but a unique index would not hold for it. */
+/* A row whose key changes can escape the filling. A unique index would not hold for it, and a partial one would not find it. */
 static List *
 tables_acting_on(Relation index)
 {
 	Oid relid = index->rd_index->indrelid;
-	Bitmapset *key = index->rd_index->indisunique ? kluster_key_columns(relid) : NULL;
+	Bitmapset *key = index->rd_index->indisunique || kluster_index_predicate(index) != NIL
+						 ? kluster_key_columns(relid)
+						 : NULL;
 
 	return kluster_acting_on(relid, bms_union(kluster_index_definition(index)->sources, key));
 }
@@ -240,6 +294,25 @@ kluster_choose_index_columns(Oid index_oid)
 	index_close(index, NoLock);
 	if (option != NULL)
 		take_option(index_oid, option, acting);
+}
+
+void
+kluster_note_renamed_column(Oid relid, const char *name)
+{
+	bool is_lost = false;
+	ListCell *cell;
+
+	CommandCounterIncrement();
+	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
+		if (kluster_is_managed(lfirst_oid(cell)))
+			is_lost |= kluster_lose_virtual_keys(lfirst_oid(cell), get_attnum(lfirst_oid(cell), name));
+	if (is_lost && !kluster_replaying())
+		ereport(
+			NOTICE,
+			(errmsg("an index on column \"%s\" does not serve ORDER BY until it is rebuilt", name),
+			 errdetail("MySQL cannot rename a column from which it computes a sort key."),
+			 errhint("The manager rebuilds it in the background. REINDEX TABLE CONCURRENTLY %s does it now.",
+					 kluster_quoted_name(relid))));
 }
 
 bool

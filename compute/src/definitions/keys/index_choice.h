@@ -11,6 +11,9 @@
 /* For an index that the running statement has created or renews. Without a decision it stays an earlier index. */
 extern void kluster_choose_index_columns(Oid index);
 
+/* After a column of a table and of its children has got this name (index/virtual_key.h). */
+extern void kluster_note_renamed_column(Oid relid, const char *name);
+
 /* Does the statement create indexes of the method hash? Earlier versions made B-trees of them. */
 extern bool kluster_keeps_hash_method(void);
 

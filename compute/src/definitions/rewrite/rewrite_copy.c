@@ -12,6 +12,7 @@
 #include "definitions/rewrite/rewrite_row.h"
 #include "definitions/rewrite/rewrite_spread.h"
 #include "definitions/tables/ddl_shards.h"
+#include "index/virtual_key.h"
 #include "remote/connection.h"
 #include "remote/statements/progress.h"
 #include "remote/statements/result.h"
@@ -248,7 +249,7 @@ kluster_begin_copy_insert(StringInfo sql, const KlusterRewrite *rewrite)
 			appendStringInfo(sql, ",`%s`", kluster_overflow_part(column->number));
 		separator = ',';
 	}
-	foreach(cell, rewrite->after->index_columns)
+	foreach(cell, kluster_without_virtual(rewrite->after->index_columns))
 		appendStringInfo(sql, ",`%s`", ((const KlusterIndexColumn *) lfirst(cell))->name);
 	if (kluster_copies_stamps(rewrite))
 		appendStringInfoString(sql, STAMPS);

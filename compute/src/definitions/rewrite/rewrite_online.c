@@ -27,6 +27,7 @@
 #include "definitions/rewrite/rewrite_mailbox.h"
 #include "definitions/rewrite/rewrite_online.h"
 #include "definitions/rewrite/rewrite_orders.h"
+#include "definitions/tables/long_build.h"
 #include "definitions/tables/table_size.h"
 #include "definitions/tables/ddl_moving.h"
 #include "definitions/tables/ddl_swap.h"
@@ -89,6 +90,17 @@ bool
 kluster_is_rehearsal(void)
 {
 	return current != NULL && current->is_rehearsal;
+}
+
+bool
+kluster_is_copied_online(Oid relid)
+{
+	ListCell *cell;
+
+	foreach(cell, current->rewrites)
+		if (((const KlusterRewrite *) lfirst(cell))->before->relid == relid)
+			return true;
+	return false;
 }
 
 bool
@@ -578,6 +590,24 @@ kluster_may_go_online(Oid relid, const Node *statement, bool outermost)
 	return !kluster_replaying() && kluster_online_rewrites && !IsInTransactionBlock(outermost) &&
 		   may_rewrite(statement) && object_ownercheck(RelationRelationId, relid, GetUserId()) &&
 		   is_large(relid, statement);
+}
+
+bool
+kluster_must_build_online(Oid relid, const IndexStmt *statement, bool outermost)
+{
+	bool is_long = false;
+	ListCell *cell;
+
+	/* A concurrent global key has two entries in the log, which the text of this statement would not tell the other nodes. */
+	if (statement->concurrent || !kluster_online_rewrites || IsInTransactionBlock(outermost) ||
+		!(kluster_is_managed(relid) || (kluster_is_distributed(relid) && !statement->unique)) ||
+		!object_ownercheck(RelationRelationId, relid, GetUserId()))
+		return false;
+	/* Hash partitions have about the same size. */
+	foreach(cell, list_truncate(find_all_inheritors(relid, NoLock, NULL), kluster_is_managed(relid) ? 1 : 2))
+		is_long = kluster_is_managed(lfirst_oid(cell)) &&
+				  kluster_is_long_build(kluster_read_place(lfirst_oid(cell)), 1);
+	return is_long;
 }
 
 void

@@ -43,4 +43,10 @@ extern List *kluster_match_online(List *rewrites);
 /* In step 4, when the tables are aside: completes the copies. */
 extern void kluster_copy_last_changes(void);
 
+/* While kluster_is_online(): has the rehearsal planned a copy of this table? */
+extern bool kluster_is_copied_online(Oid relid);
+
+/* Should CREATE INDEX act as with CONCURRENTLY, because its build is long (tables/long_build.h)? The caller has locked the table. */
+extern bool kluster_must_build_online(Oid relid, const IndexStmt *statement, bool outermost);
+
 #endif

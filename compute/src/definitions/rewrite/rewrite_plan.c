@@ -33,7 +33,10 @@
 #include "definitions/tables/ddl_layer.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_value.h"
+#include "definitions/tables/long_build.h"
+#include "index/virtual_key.h"
 #include "table/keys/key_lock.h"
+#include "table/keys/shape_key.h"
 #include "table/part.h"
 #include "table/shape_change.h"
 #include "table/shape_text.h"
@@ -85,19 +88,48 @@ have_same_columns(const KlusterKeyShape *one, const KlusterKeyShape *other)
 static bool
 lacks_row_versions(const KlusterTableShape *before, const KlusterTableShape *after)
 {
-	bool changes_row = before->column_count != after->column_count;
+	bool changes_row = before->column_count != after->column_count ||
+					   list_length(kluster_virtual_keys(before->index_columns)) !=
+						   list_length(kluster_virtual_keys(after->index_columns));
 
 	for (int i = 0; i < after->column_count; i++)
 		changes_row = changes_row || kluster_shape_column(before, after->columns[i].number) == NULL;
 	return changes_row && kluster_is_online() && kluster_has_last_row_version(before);
 }
 
-/* They are filled in place while nobody can write (index_change.h). */
+/* Stored ones are filled in place while nobody can write (index_change.h). A virtual one needs no lock, but REINDEX has one. */
 static bool
 adds_index_columns(const KlusterTableShape *before, const KlusterTableShape *after)
 {
-	return kluster_is_online() &&
-		   kluster_other_index_columns(after->index_columns, before->index_columns) != NIL;
+	List *added = kluster_other_index_columns(after->index_columns, before->index_columns);
+
+	return kluster_is_online() && added != NIL &&
+		   (kluster_without_virtual(added) != NIL || after->key_count == before->key_count);
+}
+
+static bool
+adds_key(const KlusterTableShape *before, const KlusterTableShape *after)
+{
+	for (int i = 0; i < after->key_count; i++)
+	{
+		bool is_new = true;
+
+		for (int k = 0; k < before->key_count && is_new; k++)
+			is_new = !kluster_is_same_key(before, &before->keys[k], after, &after->keys[i]);
+		if (is_new)
+			return true;
+	}
+	return after->key_count > before->key_count;
+}
+
+/* The size of the table changes during the copy, so the rehearsal decides. */
+static bool
+builds_for_long(const KlusterTableShape *before, const KlusterTableShape *after)
+{
+	if (!kluster_is_online() || !adds_key(before, after))
+		return false;
+	return kluster_is_rehearsal() ? kluster_is_long_build(before, 1)
+								  : kluster_is_copied_online(before->relid);
 }
 
 static KlusterNeed
@@ -109,7 +141,7 @@ need_of(Relation relation, const KlusterTableShape *before, const KlusterTableSh
 		return KLUSTER_ALWAYS;
 	if (!have_same_columns(kluster_shape_primary(before), kluster_shape_primary(after)) ||
 		kluster_rewrites_for_keys(before, after) || adds_index_columns(before, after) ||
-		lacks_row_versions(before, after) ||
+		lacks_row_versions(before, after) || builds_for_long(before, after) ||
 		(after->stamps == KLUSTER_INDEXED_STAMPS && !kluster_keeps_key_lock(before, after)))
 		need = KLUSTER_IF_LARGE;
 	for (int i = 0; i < after->column_count; i++)

@@ -13,6 +13,7 @@
 #include "definitions/rewrite/rewrite_row.h"
 #include "definitions/tables/owner_query.h"
 #include "index/index_writer.h"
+#include "index/virtual_key.h"
 #include "table/part.h"
 
 struct KlusterComputation
@@ -45,7 +46,7 @@ prepare_checks(KlusterComputation *computation)
 		computation->checks =
 			lappend(computation->checks,
 					ExecPrepareExpr(((const KlusterCheck *) lfirst(cell))->condition, computation->estate));
-	foreach(cell, computation->rewrite->after->index_columns)
+	foreach(cell, kluster_without_virtual(computation->rewrite->after->index_columns))
 		computation->writers =
 			lappend(computation->writers, kluster_begin_index_writer(lfirst(cell), computation->estate));
 	SetUserIdAndSecContext(user, context);

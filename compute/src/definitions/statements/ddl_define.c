@@ -37,6 +37,7 @@
 #include "definitions/indexes/stamp_upgrade.h"
 #include "definitions/keys/ddl_index.h"
 #include "definitions/keys/ddl_unique.h"
+#include "definitions/keys/index_choice.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
 #include "definitions/log/ddl_work.h"
@@ -104,6 +105,8 @@ static void
 rename_object(const KlusterCall *call, RenameStmt *statement)
 {
 	Oid relid = kluster_named_relation(statement->relation);
+	List *tables = OidIsValid(relid) ? list_make1_oid(relid) : NIL;
+	ListCell *cell;
 
 	if (statement->renameType == OBJECT_POLICY ||
 		(statement->renameType == OBJECT_RULE && kluster_follows_postgres()))
@@ -120,7 +123,7 @@ rename_object(const KlusterCall *call, RenameStmt *statement)
 	if (statement->renameType == OBJECT_SCHEMA)
 		track_schema(statement->subname);
 	if (statement->renameType == OBJECT_ATTRIBUTE && is_own(relid))
-		(void) kluster_track_tables_of_type(relid, (const Node *) statement);
+		tables = list_concat(tables, kluster_track_tables_of_type(relid, (const Node *) statement));
 	if (is_own(relid))
 		kluster_name_whole_table(relid, statement->relation, false);
 	if (is_own(relid) && renames_in_children(statement))
@@ -129,6 +132,9 @@ rename_object(const KlusterCall *call, RenameStmt *statement)
 		kluster_track_change(
 			get_rel_relkind(relid) == RELKIND_PARTITIONED_INDEX ? kluster_table_of_index(relid) : relid);
 	kluster_pass_on(call);
+	if (statement->renameType == OBJECT_COLUMN || statement->renameType == OBJECT_ATTRIBUTE)
+		foreach(cell, tables)
+			kluster_note_renamed_column(lfirst_oid(cell), statement->newname);
 	if (statement->renameType == OBJECT_TABCONSTRAINT)
 		kluster_rename_key_of_parts(relid, statement->subname, statement->newname);
 	/* ALTER INDEX can rename a table too. */

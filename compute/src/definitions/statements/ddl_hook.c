@@ -136,6 +136,19 @@ may_go_online(const KlusterCall *call)
 	return may;
 }
 
+/* Before its locks, because writers must not wait for a copy of the table. */
+static void
+make_long_build_concurrent(const KlusterCall *call, IndexStmt *statement)
+{
+	Oid relid = RangeVarGetRelid(statement->relation, AccessShareLock, true);
+
+	if (!OidIsValid(relid))
+		return;
+	if (kluster_must_build_online(relid, statement, call->context == PROCESS_UTILITY_TOPLEVEL))
+		statement->concurrent = true;
+	UnlockRelationOid(relid, AccessShareLock);
+}
+
 /* The other compute nodes do not run the query of a materialized view, so the DDL of its functions is logged. */
 static bool
 is_run_by_view(const KlusterCall *call)
@@ -171,6 +184,8 @@ define_and_log(const KlusterCall *call)
 		kluster_forget_decisions();
 		written = copyObject(call->planned);
 		entry = kluster_read_entry(call->planned, call->source);
+		if (IsA(call->planned->utilityStmt, IndexStmt))
+			make_long_build_concurrent(call, castNode(IndexStmt, call->planned->utilityStmt));
 		if (kluster_defining.claims_late)
 			kluster_claim_no_locks(call->planned->utilityStmt);
 		else

@@ -133,11 +133,16 @@ append_array(StringInfo out, const List *numbers)
 	appendStringInfoString(out, "]'");
 }
 
+int
+kluster_share_of_terms(const KlusterIndexDefinition *definition)
+{
+	return Min(KLUSTER_MOST_TERMS, MOST_TERMS_IN_ROW / Max(1, definition->term_indexes));
+}
+
 void
 kluster_append_terms(StringInfo out, KlusterIndexCodec *codec, const Datum *values, const bool *nulls)
 {
-	int share = Min(KLUSTER_MOST_TERMS, MOST_TERMS_IN_ROW / Max(1, codec->definition->term_indexes));
-	int room = Max(1, share - 2); /* without IN_PREDICATE and CROWDED */
+	int room = Max(1, kluster_share_of_terms(codec->definition) - 2); /* without IN_PREDICATE and CROWDED */
 	KlusterTerms terms = terms_of_row(codec, values, nulls);
 	List *stored = sorted_set(terms.full);
 	List *numbers = NIL;

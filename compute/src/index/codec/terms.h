@@ -16,6 +16,9 @@
 
 extern void kluster_prepare_terms(KlusterIndexCodec *codec);
 
+/* The most numbers that a row may have for this index. */
+extern int kluster_share_of_terms(const KlusterIndexDefinition *definition);
+
 extern void
 kluster_append_terms(StringInfo out, KlusterIndexCodec *codec, const Datum *values, const bool *nulls);
 
