@@ -81,6 +81,7 @@ export const searches: readonly Scan[] = [
   found("tags && {ARRAY['t7', 't8']}", 'tags_idx', terms),
   found("words @@ to_tsquery('simple', {'w77'})", 'words_idx', terms),
   found("name ILIKE {'%abc1%'}", 'name_idx1', { ...terms, rows: 100 }),
+  found("name ~* {'C4CA4|C81E7|ECCBC'}", 'name_idx1', { ...terms, rows: 50 }),
   found('grp = {1} AND span @> {777}::int', 'span_idx', { rows: 100 }),
   found('price BETWEEN {10} AND {10.2}', 'price_idx'),
   found("ip = {'10.0.3.3'}", 'ip_idx'),

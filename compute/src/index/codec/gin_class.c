@@ -25,6 +25,12 @@
 
 #define MOST_NEEDS 24
 
+/* Pairs take the place of so many alternative trigrams at most, because the proof takes exponential time ... */
+#define MOST_PAIRED_KEYS 10
+
+/* ... and only if they are not more than this. */
+#define MOST_PAIRS 128
+
 /* In characters, the longest first. The beginnings of words are terms too, for to_tsquery('abc:*'). */
 static const int prefix_lengths[] = {5, 3};
 
@@ -60,6 +66,7 @@ typedef struct GinQuery
 	Datum value;
 	int32 count;
 	int32 mode;
+	bool is_expression; /* a regular one, for trigrams */
 	Datum *keys;
 	bool *nulls;
 	bool *are_partial;
@@ -357,8 +364,71 @@ prefer_pairs(const GinQuery *query, List *needs, const List *required)
 								 query->keys[list_nth_int(required, k)]);
 
 			if (term >= 0)
-				linitial_int(((KlusterNeed *) list_nth(needs, i))->terms.full) = term;
+				((KlusterNeed *) list_nth(needs, i))->terms.full = list_make1_int(term);
 		}
+}
+
+/* -1 unless the key `other` overlaps the key `one` at this side. */
+static int
+pair_with(const GinQuery *query, int one, int other, bool is_after)
+{
+	return pair_term(query->class, query->keys[is_after ? one : other], query->keys[is_after ? other : one]);
+}
+
+/* A row without the pairs of `keys`, from the one at `next` on, lacks for each key either itself or all of its neighbours. */
+static bool
+can_match_unpaired(GinQuery *query, const List *keys, int next, bool is_after, const bool *absent)
+{
+	bool matches = can_match_without(query, absent);
+	bool *lacks;
+	int key;
+
+	if (!matches || next == list_length(keys))
+		return matches;
+	key = list_nth_int(keys, next);
+	lacks = palloc(query->count);
+	for (int i = 0; i < query->count; i++)
+		lacks[i] = absent[i] || pair_with(query, key, i, is_after) >= 0;
+	matches = can_match_unpaired(query, keys, next + 1, is_after, lacks);
+	memcpy(lacks, absent, query->count);
+	lacks[key] = true;
+	matches = matches || can_match_unpaired(query, keys, next + 1, is_after, lacks);
+	pfree(lacks);
+	return matches;
+}
+
+/* The terms of the pairs that the keys form at one side; NIL unless each match has one of them. */
+static List *
+needed_pairs(GinQuery *query, const List *keys, bool is_after)
+{
+	List *pairs = NIL;
+	const ListCell *cell;
+
+	foreach(cell, keys)
+		for (int i = 0; i < query->count; i++)
+			pairs = add_term(pairs, pair_with(query, lfirst_int(cell), i, is_after));
+	return list_length(pairs) > MOST_PAIRS ||
+				   can_match_unpaired(query, keys, 0, is_after, palloc0(query->count))
+			   ? NIL
+			   : pairs;
+}
+
+/* A regular expression has alternatives, such as abcd|efgh, of whose trigrams none is required. */
+static KlusterNeed *
+narrowest_need_of(GinQuery *query, const bool *set)
+{
+	KlusterNeed *need = need_of(query, set);
+	List *keys = NIL;
+	List *pairs;
+
+	if (!query->is_expression || list_length(need->terms.full) > MOST_PAIRED_KEYS)
+		return need;
+	for (int i = 0; i < query->count; i++)
+		if (set[i])
+			keys = lappend_int(keys, i);
+	if ((pairs = needed_pairs(query, keys, true)) != NIL || (pairs = needed_pairs(query, keys, false)) != NIL)
+		need->terms.full = pairs;
+	return need;
 }
 
 /* Disjoint sets of keys, each as small as possible, without which no row matches. */
@@ -376,7 +446,7 @@ needs_by_class(GinQuery *query)
 		if (unused[i] && i < MOST_EXAMINED_KEYS && list_length(needs) < MOST_NEEDS &&
 			!can_match_without(query, set))
 		{
-			needs = lappend(needs, need_of(query, set));
+			needs = lappend(needs, narrowest_need_of(query, set));
 			required = lappend_int(required, i);
 			unused[i] = false;
 		}
@@ -393,7 +463,7 @@ needs_by_class(GinQuery *query)
 				set[i] = false;
 				set[i] = can_match_without(query, set);
 			}
-		needs = lappend(needs, need_of(query, set));
+		needs = lappend(needs, narrowest_need_of(query, set));
 		if (((KlusterNeed *) llast(needs))->terms.full == NIL)
 			break;
 		for (int i = 0; i < query->count; i++)
@@ -434,6 +504,8 @@ kluster_needs_of(KlusterGinClass *class, Oid operator, Datum value)
 
 	if (query.strategy == InvalidStrategy)
 		return NIL;
+	query.is_expression = class->has_pairs &&
+						  (get_opcode(operator) == F_TEXTREGEXEQ || get_opcode(operator) == F_TEXTICREGEXEQ);
 	extract_query(&query);
 	if (query.count > 0)
 		needs = needs_by_class(&query);
