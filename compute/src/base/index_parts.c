@@ -4,7 +4,6 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
-#include "access/sysattr.h"
 #include "catalog/pg_index.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
@@ -39,7 +38,7 @@ kluster_index_predicate(Relation index)
 }
 
 bool
-kluster_is_unconcerned_index(Oid index, const Bitmapset *columns)
+kluster_is_unconcerned_index(Oid index)
 {
 	HeapTuple row = SearchSysCache1(INDEXRELID, ObjectIdGetDatum(index));
 	Form_pg_index form;
@@ -51,8 +50,7 @@ kluster_is_unconcerned_index(Oid index, const Bitmapset *columns)
 	is = !form->indisunique && !form->indisexclusion && form->indimmediate &&
 		 heap_attisnull(row, Anum_pg_index_indpred, NULL);
 	for (int i = 0; is && i < form->indnkeyatts; i++)
-		is = form->indkey.values[i] != 0 &&
-			 !bms_is_member(form->indkey.values[i] - FirstLowInvalidHeapAttributeNumber, columns);
+		is = form->indkey.values[i] != 0;
 	ReleaseSysCache(row);
 	return is;
 }

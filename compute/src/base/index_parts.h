@@ -19,9 +19,9 @@ extern List *kluster_index_expressions(Relation index);
 extern List *kluster_index_predicate(Relation index);
 
 /*
- * Does the index enforce nothing, and have only plain columns, of which none is among `columns` (with the offset of pull_varattnos())?
+ * Does the index enforce nothing, and have only plain columns?
  * This needs no lock, so it is much cheaper than opening the index.
  */
-extern bool kluster_is_unconcerned_index(Oid index, const Bitmapset *columns);
+extern bool kluster_is_unconcerned_index(Oid index);
 
 #endif

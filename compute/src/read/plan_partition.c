@@ -78,8 +78,8 @@ kluster_has_table_key(PlannerInfo *root, RelOptInfo *rel)
 	}
 	table = table_open(planner_rt_fetch(whole->relid, root)->relid, NoLock);
 	foreach(cell, RelationGetIndexList(table))
-		has = has || (!kluster_is_unconcerned_index(lfirst_oid(cell), NULL) &&
-					  is_key_among(lfirst_oid(cell), bound));
+		has =
+			has || (!kluster_is_unconcerned_index(lfirst_oid(cell)) && is_key_among(lfirst_oid(cell), bound));
 	table_close(table, NoLock);
 	return has;
 }

@@ -74,7 +74,7 @@ keys_on(Relation relation, const Bitmapset *columns)
 	{
 		Relation index;
 
-		if (kluster_is_unconcerned_index(lfirst_oid(cell), NULL))
+		if (kluster_is_unconcerned_index(lfirst_oid(cell)))
 			continue;
 		index = index_open(lfirst_oid(cell), AccessShareLock);
 		if ((columns == NULL || bms_overlap(kluster_index_definition(index)->sources, columns)) &&

@@ -9,6 +9,7 @@
 #include "access/table.h"
 #include "catalog/pg_am.h"
 #include "catalog/pg_index.h"
+#include "nodes/nodeFuncs.h"
 #include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/paths.h"
@@ -16,6 +17,7 @@
 #include "utils/rel.h"
 #include "utils/typcache.h"
 
+#include "base/catalog_cache.h"
 #include "base/compat.h"
 #include "base/index_parts.h"
 #include "read/indexes/table_index.h"
@@ -116,18 +118,64 @@ used_columns(const RelOptInfo *rel, bool with_targets)
 	return used;
 }
 
-static bool
-is_relevant(const IndexOptInfo *info, const Bitmapset *used)
+/* The same without those that conditions only compute with: `lower(email) = $1` has no use for an index on `email`. */
+static Bitmapset *
+compared_columns(const RelOptInfo *rel, bool with_targets)
 {
-	Bitmapset *read = NULL;
+	Bitmapset *compared = NULL;
+	ListCell *cell;
+	ListCell *side;
 
-	for (int i = 0; i < info->nkeycolumns; i++)
-		if (info->indexkeys[i] != 0 &&
-			bms_is_member(info->indexkeys[i] - FirstLowInvalidHeapAttributeNumber, used))
-			return true;
-	pull_varattnos((Node *) info->indexprs, info->rel->relid, &read);
-	pull_varattnos((Node *) info->indpred, info->rel->relid, &read);
-	return bms_overlap(read, used);
+	if (with_targets)
+		pull_varattnos((Node *) rel->reltarget->exprs, rel->relid, &compared);
+	foreach(cell, rel->baserestrictinfo)
+	{
+		Node *condition = (Node *) lfirst_node(RestrictInfo, cell)->clause;
+
+		if (!is_opclause(condition))
+			pull_varattnos(condition, rel->relid, &compared);
+		foreach(side, is_opclause(condition) ? ((OpExpr *) condition)->args : NIL)
+			if (!is_funcclause(strip_implicit_coercions(lfirst(side))) && !is_opclause(lfirst(side)))
+				pull_varattnos(lfirst(side), rel->relid, &compared);
+	}
+	return compared;
+}
+
+/* Enough of an index to pass it over without opening it. The columns have the same offset. */
+typedef struct Outline
+{
+	Oid index;
+	bool is_unique;
+	Bitmapset *plain;
+	Bitmapset *computed; /* of its expressions and its predicate */
+} Outline;
+
+/* Valid until the next call. */
+static const Outline *
+outline_of(Oid oid)
+{
+	static KlusterCatalogCache cache = {"kluster index outlines", sizeof(Oid), sizeof(Outline)};
+	Outline *known = kluster_find_cached(&cache, &oid);
+	Outline outline = {oid};
+	MemoryContext caller;
+	Relation index;
+
+	if (known != NULL)
+		return known;
+	index = index_open(oid, AccessShareLock);
+	outline.is_unique = index->rd_index->indisunique;
+	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
+		if (index->rd_index->indkey.values[i] != 0)
+			outline.plain = bms_add_member(outline.plain, index->rd_index->indkey.values[i] -
+															  FirstLowInvalidHeapAttributeNumber);
+	pull_varattnos((Node *) kluster_index_expressions(index), 1, &outline.computed);
+	pull_varattnos((Node *) kluster_index_predicate(index), 1, &outline.computed);
+	index_close(index, AccessShareLock);
+	caller = MemoryContextSwitchTo(cache.context);
+	outline.plain = bms_copy(outline.plain);
+	outline.computed = bms_copy(outline.computed);
+	MemoryContextSwitchTo(caller);
+	return memcpy(kluster_add_cached(&cache, &oid), &outline, sizeof(outline));
 }
 
 static KlusterIndex *
@@ -270,29 +318,36 @@ kluster_describe_indexes(PlannerInfo *root, Oid relid, RelOptInfo *rel)
 	Relation table = table_open(relid, NoLock);
 	bool is_managed = kluster_is_managed(relid);
 	Bitmapset *used = used_columns(rel, true);
-	Bitmapset *searched =
-		used_columns(rel, root->query_pathkeys != NIL || rel->joininfo != NIL || rel->has_eclass_joins);
+	bool searches_targets = root->query_pathkeys != NIL || rel->joininfo != NIL || rel->has_eclass_joins;
+	Bitmapset *searched = used_columns(rel, searches_targets);
+	Bitmapset *compared = compared_columns(rel, searches_targets);
+	List *readable = NIL;
 	List *indexes = is_managed ? NIL : declared_key(table, rel);
 	ListCell *cell;
 
 	rel->indexlist = NIL;
 	foreach(cell, RelationGetIndexList(table))
 	{
+		const Outline *outline = outline_of(lfirst_oid(cell));
+		bool is_searched = bms_overlap(outline->plain, compared) || bms_overlap(outline->computed, searched);
 		Relation index;
-		IndexOptInfo *info;
 
-		if (kluster_is_unconcerned_index(lfirst_oid(cell), searched))
+		/* The planner also takes statistics of expressions from indexes, and which values are unique. */
+		if (!is_searched && !bms_overlap(outline->computed, used) &&
+			!(outline->is_unique && bms_overlap(outline->plain, used)))
 			continue;
 		index = index_open(lfirst_oid(cell), AccessShareLock);
-		info = describe(rel, index, is_managed);
-		if (index->rd_index->indisvalid && is_relevant(info, used))
-			rel->indexlist = lappend(rel->indexlist, info);
+		if (index->rd_index->indisvalid)
+		{
+			rel->indexlist = lappend(rel->indexlist, describe(rel, index, is_managed));
+			if (is_searched && is_managed)
+				readable = lappend(readable, llast(rel->indexlist));
+		}
 		index_close(index, AccessShareLock);
 	}
 	check_index_predicates(root, rel);
-	foreach(cell, is_managed ? rel->indexlist : NIL)
-		if (is_relevant(lfirst(cell), searched))
-			indexes = list_concat(indexes, indexes_at_shard(table, lfirst(cell)));
+	foreach(cell, readable)
+		indexes = list_concat(indexes, indexes_at_shard(table, lfirst(cell)));
 	link_primary(indexes);
 	table_close(table, NoLock);
 	return indexes;
