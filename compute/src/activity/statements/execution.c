@@ -34,6 +34,17 @@
 /* A call is a surprise if it takes so many times as long as usual. */
 #define SURPRISE 4
 
+/*
+ * On a busy server calls are slow because they wait, and a question costs the shard as much as several short statements. So a session asks
+ * only once in VAIN_PAUSE, after MOST_IN_VAIN answers with FEW_ROWS. That does not hold for newcomers and for LONG calls.
+ */
+#define VAIN_PAUSE INT64CONST(1000000)
+#define MOST_IN_VAIN 10
+#define LONG 100000
+#define FEW_ROWS 1000
+
+static TimestampTz vain_until = 0;
+
 /* Forms of statements with parameters, which come again with the same text. */
 #define KEPT_FORMS 64
 
@@ -163,6 +174,14 @@ kluster_identify_run(KlusterRun *run, const char *text, int length, KlusterReadi
 }
 
 static bool
+is_promising(uint64 time, TimestampTz now)
+{
+	/* The clock can be set back. */
+	vain_until = Min(vain_until, now + (MOST_IN_VAIN + 1) * VAIN_PAUSE);
+	return time >= LONG || vain_until < now + MOST_IN_VAIN * VAIN_PAUSE;
+}
+
+static bool
 wants_sample(const KlusterExperience *experience, TimestampTz now)
 {
 	if (experience->usual_time >= VERY_SLOW)
@@ -170,6 +189,7 @@ wants_sample(const KlusterExperience *experience, TimestampTz now)
 	if (experience->samples < FIRST_SAMPLES)
 		return kluster_is_allowed(KLUSTER_FOR_NEWCOMER, now);
 	return (experience->usual_time >= SLOW || now - experience->sampled_at >= SAMPLE_PAUSE) &&
+		   (experience->usual_rows >= FEW_ROWS || is_promising(experience->usual_time, now)) &&
 		   kluster_is_allowed(KLUSTER_FOR_ROUTINE, now);
 }
 
@@ -186,7 +206,8 @@ is_surprise(const KlusterRun *run, TimestampTz now)
 
 	return run->sums.time >= VERY_SLOW ||
 		   (run->sums.time >= SLOW &&
-			(experience->samples == 0 || run->sums.time >= experience->usual_time * SURPRISE) &&
+			(experience->samples == 0 ||
+			 (run->sums.time >= experience->usual_time * SURPRISE && is_promising(run->sums.time, now))) &&
 			kluster_is_allowed(KLUSTER_FOR_SURPRISE, now));
 }
 
@@ -203,6 +224,8 @@ kluster_add_rows_read(KlusterRun *run, MemoryContext finished, TimestampTz now)
 	run->sums.rows_read += read.rows;
 	run->sums.estimates |= !read.is_exact;
 	run->is_sample = read.is_sample && !run->sums.estimates;
+	if (read.questions > 0 && experience->samples >= FIRST_SAMPLES && read.rows < FEW_ROWS)
+		vain_until = Max(vain_until, now) + VAIN_PAUSE;
 	kluster_spend_allowance(read.questions, now);
 	return read.questions > 0;
 }
