@@ -15,7 +15,8 @@ CONTROL_VERSION = $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" kluster.co
 
 PG_CPPFLAGS = -Isrc -include base/c_library.h -DKLUSTER_VERSION='"$(CONTROL_VERSION)"' $(shell $(MARIADB_CONFIG) --cflags)
 PG_CFLAGS = -std=gnu11 -Wall -Wextra -Werror -Wno-unused-parameter -Wno-sign-compare -Wno-missing-field-initializers
-SHLIB_LINK = $(shell $(MARIADB_CONFIG) --libs) -lcrypto
+# Calls between our own files need no table of the dynamic linker.
+SHLIB_LINK = -Wl,-Bsymbolic-functions $(shell $(MARIADB_CONFIG) --libs) -lcrypto
 
 # SANITIZE=1: with the checks of AddressSanitizer and UndefinedBehaviorSanitizer, for a server that is started with
 # libasan and sanitize/first.c preloaded (`npm run sanitize`).

@@ -112,7 +112,7 @@ kluster_find_outside(const char *text, const char *wanted)
 
 	for (const char *at = text; *at != '\0';)
 	{
-		if (depth == 0 && strncmp(at, wanted, strlen(wanted)) == 0)
+		if (depth == 0 && *at == *wanted && strncmp(at, wanted, strlen(wanted)) == 0)
 			return at;
 		depth += *at == '(' ? 1 : *at == ')' ? -1 : 0;
 		at = *at == '\'' || *at == '`' ? kluster_skip_quoted(at) : at + 1;

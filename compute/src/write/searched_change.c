@@ -8,6 +8,7 @@
 #include "base/settings.h"
 #include "read/covered_rows.h"
 #include "read/consistent_read.h"
+#include "read/locking/held_rows.h"
 #include "read/locking/key_wait.h"
 #include "read/locking/lock_plan.h"
 #include "read/locking/lock_text.h"
@@ -107,6 +108,16 @@ attempted_delete(const KlusterSearchedChange *searched)
 		searched->search.condition, searched->change.sql);
 }
 
+/* Through another index the change could meet the locks of other rows. */
+static char *
+by_primary_key(const KlusterSearchedChange *searched)
+{
+	const char *sql = searched->change.sql;
+	int verb = (int) strcspn(sql, " ");
+
+	return psprintf("%.*s /*+ INDEX(%s PRIMARY) */%s", verb, sql, searched->locker->alias, sql + verb);
+}
+
 /* MySQL computes the subquery before it looks at the table, because it gives a part of the key. It reads without locks. */
 static char *
 attempted_update(const KlusterSearchedChange *searched, int flags)
@@ -120,8 +131,7 @@ attempted_update(const KlusterSearchedChange *searched, int flags)
 		attempt = psprintf("IF(%s, %s, %s)", searched->search.keeps_keys, attempt,
 						   kluster_attempt_text(locker, LCS_FORUPDATE, NULL));
 	initStringInfo(&sql);
-	appendStringInfo(&sql, "UPDATE /*+ INDEX(%s PRIMARY) */%s", locker->alias,
-					 searched->change.sql + strlen("UPDATE"));
+	appendStringInfoString(&sql, by_primary_key(searched));
 	for (int i = 0; i < (flags & KLUSTER_LOCKS_BY_PRIMARY_KEY ? 1 : list_length(locker->keys)); i++)
 	{
 		const char *key = list_nth(locker->keys, i);
@@ -133,6 +143,19 @@ attempted_update(const KlusterSearchedChange *searched, int flags)
 			locker->name, locker->alias, searched->search.condition, is_simple ? " FOR UPDATE NOWAIT" : "");
 	}
 	return sql.data;
+}
+
+static const char *
+attempted_change(const KlusterSearchedChange *searched, int flags)
+{
+	const KlusterRowLocker *locker = searched->locker;
+
+	if ((flags & KLUSTER_LOCKS_BY_KEY_ALONE) != 0 && searched->keys == NULL &&
+		kluster_names_held_row(locker, searched->search.condition,
+							   searched->search.keeps_keys == NULL ? locker->strength : LCS_FORUPDATE))
+		return by_primary_key(searched);
+	return searched->change.operation == CMD_DELETE ? attempted_delete(searched)
+													: attempted_update(searched, flags);
 }
 
 bool
@@ -147,10 +170,7 @@ kluster_attempt_searched(KlusterSearchedChange *searched, int flags, uint64 *aff
 		return false;
 	connection = kluster_cached_connection(KLUSTER_DATA, searched->locker->shard);
 	held_locks = connection->holds_locks;
-	if (kluster_change_unless_locked(&change,
-									 change.operation == CMD_DELETE ? attempted_delete(searched)
-																	: attempted_update(searched, flags),
-									 affected))
+	if (kluster_change_unless_locked(&change, attempted_change(searched, flags), affected))
 		return true;
 	connection->holds_locks = held_locks;
 	return false;

@@ -8,6 +8,7 @@
 #include "base/assertion.h"
 #include "base/quote.h"
 #include "read/locking/candidates.h"
+#include "read/locking/held_rows.h"
 #include "read/locking/lock_plan.h"
 #include "read/locking/lock_text.h"
 #include "read/locking/stamps.h"
@@ -143,6 +144,8 @@ kluster_note_candidate(KlusterCandidates *candidates, TupleTableSlot *slot, char
 	candidates->first_attempt = 0;
 	if (row.key == NULL)
 		row.key = "NULL";
+	else if (row.outcome == KLUSTER_LOCKED)
+		kluster_note_held_row(candidates->locker, row.key);
 	place = kluster_store_found(candidates->store, &row);
 	if (candidates->places == NULL)
 		kluster_set_row_number(&slot->tts_tid, place);

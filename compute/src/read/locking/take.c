@@ -7,6 +7,7 @@
 
 #include "base/caught.h"
 #include "read/locking/follow.h"
+#include "read/locking/held_rows.h"
 #include "read/locking/key_wait.h"
 #include "read/locking/lock_text.h"
 #include "read/locking/outdated.h"
@@ -157,6 +158,7 @@ take_row(const KlusterRowLocker *locker, KlusterFoundRow *row, TransactionId ver
 	uint64 digest = kluster_digest_fields(locker, values, lengths, count);
 
 	row->outcome = KLUSTER_LOCKED;
+	kluster_note_held_row(locker, row->key);
 	row->has_changed |= row->has_moved || digest != row->digest ||
 						(version != row->version && locker->strength != LCS_FORKEYSHARE);
 	row->version = version;

@@ -9,6 +9,7 @@
 #include "utils/memutils.h"
 #include "utils/plancache.h"
 
+#include "read/relation.h"
 #include "read/routing/kept_plans.h"
 #include "read/routing/placeholder.h"
 #include "read/routing/routing.h"
@@ -122,6 +123,25 @@ planner_uses_values(ParamListInfo parameters)
 		   (parameters->paramFetch != NULL || (parameters->params[0].pflags & PARAM_FLAG_CONST) != 0);
 }
 
+/* As PostgreSQL estimates it. */
+static Cost
+planning_cost(const List *tables)
+{
+	return 1000.0 * cpu_operator_cost * (list_length(tables) + 1);
+}
+
+/* Until custom plans have shown their costs, a generic one must beat the least that they can have: their planning and a round trip. */
+static Cost
+limit_for_generic(const Planning *planning, const KlusterCustomCosts *costs)
+{
+	Path empty;
+
+	if (costs->plans >= FIRST_CUSTOM_PLANS)
+		return costs->total / costs->plans;
+	kluster_cost(&empty, 0, 0);
+	return empty.total_cost + planning_cost(planning->query->rtable);
+}
+
 static PlannedStmt *
 custom_plan(const Planning *planning, KlusterCustomCosts *costs, const KlusterRouting *routing,
 			ParamListInfo parameters)
@@ -129,8 +149,7 @@ custom_plan(const Planning *planning, KlusterCustomCosts *costs, const KlusterRo
 	PlannedStmt *planned = plan(planning, copyObject(planning->query), routing, parameters);
 
 	costs->plans++;
-	costs->total +=
-		planned->planTree->total_cost + 1000.0 * cpu_operator_cost * (list_length(planned->rtable) + 1);
+	costs->total += planned->planTree->total_cost + planning_cost(planned->rtable);
 	return planned;
 }
 
@@ -142,8 +161,8 @@ choose_plan(const Planning *planning, KlusterPlans *plans, const KlusterRouting 
 	KlusterCustomCosts *costs = routing == NULL ? &plans->unrouted : &plans->routed;
 	const List *partitions = routing == NULL ? NIL : routing->partitions;
 	bool has_choice = planner_uses_values(parameters);
-	bool tries_generic = !has_choice || costs->plans >= FIRST_CUSTOM_PLANS;
-	Cost limit = has_choice && tries_generic ? costs->total / costs->plans : get_float8_infinity();
+	bool tries_generic = !has_choice || routing != NULL || costs->plans >= FIRST_CUSTOM_PLANS;
+	Cost limit = has_choice ? limit_for_generic(planning, costs) : get_float8_infinity();
 	PlannedStmt *generic = tries_generic ? kluster_use_kept_plan(plans, partitions, limit) : NULL;
 
 	if (generic != NULL && generic->planTree->total_cost < limit)

@@ -32,13 +32,13 @@ typedef struct Reader
 	int list_depth; /* of the list behind "column IN"; 0: outside of it */
 } Reader;
 
-static bool
+static pg_attribute_always_inline bool
 begins_with(const char *text, const char *start)
 {
-	return strncmp(text, start, strlen(start)) == 0;
+	return *text == *start && strncmp(text, start, strlen(start)) == 0;
 }
 
-static bool
+static pg_attribute_always_inline bool
 comes_after(const Reader *reader, const char *end)
 {
 	Size length = strlen(end);
@@ -358,7 +358,8 @@ kluster_make_template(KlusterTemplate *template, const char *text)
 	Reader reader = {.template = template, .text = text, .at = text};
 
 	if ((!begins_with(text, "SELECT ") && !begins_with(text, "INSERT INTO ") &&
-		 !begins_with(text, "UPDATE ") && !begins_with(text, "DELETE FROM ")) ||
+		 !begins_with(text, "UPDATE ") && !begins_with(text, "DELETE FROM ") &&
+		 !begins_with(text, "DELETE /*+")) ||
 		strnlen(text, KLUSTER_TEMPLATE_BYTES + 1) > KLUSTER_TEMPLATE_BYTES || strstr(text, "_$$_") == NULL)
 		return false;
 	template->length = template->count = template->used_bytes = 0;
