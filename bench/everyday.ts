@@ -1,5 +1,13 @@
 import type { Client } from 'pg';
-import { costOfIndexes, growth, measure, runAll, type Both, type Measured } from './everyday/measures.ts';
+import {
+  costOfIndexes,
+  growth,
+  lookupAmongIndexes,
+  measure,
+  runAll,
+  type Both,
+  type Measured,
+} from './everyday/measures.ts';
 import { addresses, startServers, type Servers } from './everyday/servers.ts';
 import { statementsFor, type Statement } from './everyday/statements.ts';
 import { creationOf, extensions, indexesOf, insertsOf, shopTables, stock } from './everyday/tables.ts';
@@ -19,6 +27,9 @@ const names = {
   mean: 'time ÷ PostgreSQL, geometric mean',
   slow: 'statements over 10 times',
   different: 'different answers',
+  among: 'lookup among 13 indexes, ms',
+  plainAmong: 'lookup among 13 indexes, PostgreSQL, ms',
+  amongRatio: 'lookup among 13 indexes ÷ PostgreSQL',
   lookup: 'lookup in ten times the rows ÷ before',
   memory: 'memory of a session with ten times the rows ÷ before',
   inserts: 'inserts with indexes ÷ without',
@@ -30,6 +41,7 @@ const targets: Targets = {
   [names.mean]: { atMost: 2 },
   [names.slow]: { atMost: 0 },
   [names.different]: { atMost: 0 },
+  [names.amongRatio]: { atMost: 4 },
   [names.lookup]: { atMost: 1.5 },
   [names.insertRatio]: { atMost: 1 },
   // The allocator and the moment of a look make a small difference.
@@ -61,6 +73,7 @@ export async function benchEveryday(options: BenchOptions): Promise<Result> {
     const measured = await measureStatements(sessions, plan);
     const figures = {
       ...summaryOf(measured),
+      ...((plan.only?.test('13 indexes') ?? true) && (await measureAmongIndexes(sessions, plan))),
       ...((plan.only?.test('inserts') ?? true) && (await measureInserts(sessions, plan))),
       ...((plan.only?.test('growth') ?? true) && (await measureGrowth(servers, plan))),
     };
@@ -120,6 +133,12 @@ function summaryOf(measured: readonly Measured[]): Figures {
   };
 }
 
+/** Without the floor of a millisecond. */
+async function measureAmongIndexes(sessions: Both<Client>, { rows, rounds }: Plan): Promise<Figures> {
+  const { kluster, postgres } = await lookupAmongIndexes(sessions, Math.ceil(rows / 10), rounds);
+  return { [names.among]: kluster, [names.plainAmong]: postgres, [names.amongRatio]: kluster / postgres };
+}
+
 async function measureInserts(sessions: Both<Client>, { rows, rounds }: Plan): Promise<Figures> {
   const kluster = await costOfIndexes(sessions.kluster, Math.ceil(rows / 4), rounds);
   const postgres = await costOfIndexes(sessions.postgres, Math.ceil(rows / 4), rounds);
@@ -158,6 +177,7 @@ function methodOf(figures: Figures, { rows, rounds }: Plan): string {
     `${roundsOf(rounds)}, tables of ${shown(rows)} rows.`,
     `The geometric mean of the ratios is ${of(names.mean)}; ${of(names.slow)} are over 10, and ${of(names.different)} answers differ.`,
     `A lookup takes ${of('lookup, ms')} ms, and ${of('lookup in ten times the rows, ms')} ms in ${shown(rows * growthFactor)} rows.`,
+    `By an expression on a table with 13 indexes it takes ${of(names.among)} ms, ${of(names.amongRatio)} times as long as in PostgreSQL.`,
     `A session needs ${of('memory of a session, MiB')} and ${of('memory of a session with ten times the rows, MiB')} MiB.`,
     `With a GIN and an expression index, inserts take ${of(names.inserts)} times as long; in PostgreSQL ${of(names.plainInserts)} times.`,
   ].join('\n');

@@ -41,16 +41,19 @@ export async function createCluster(
     comps: String(computeNodes),
     innodb_size: String(megabytes),
   });
-  const url = await installation.urlOf('--cluster', String(Number(job.attachment?.['cluster_id'])));
-  const { host, ...account } = loginAt(url);
-  return Subject.at(name, { hostaddr: host, ...account, ...local });
+  const cluster = ['--cluster', String(Number(job.attachment?.['cluster_id']))];
+  const { host, ...account } = loginAt(await installation.urlOf(...cluster));
+  const otherPorts: number[] = [];
+  for (let node = 2; node <= computeNodes; node += 1)
+    otherPorts.push(loginAt(await installation.urlOf(...cluster, '--comp', `comp${String(node)}`)).port);
+  return Subject.at(name, { hostaddr: host, ...account, ...local, otherPorts });
 }
 
 /** Starts a cluster and a PostgreSQL with as much cache. Afterwards, also after an interruption, the peer is as before. */
 export async function withServers<T>(
   peerLogin: Login | undefined,
   work: (servers: Servers) => Promise<T>,
-  computeNodes = 1,
+  computeNodes = 2,
 ): Promise<T> {
   const peer = peerLogin && (await Subject.at(names.peer, peerLogin));
   const measure = async (directory: string): Promise<T> => {

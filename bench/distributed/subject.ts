@@ -11,6 +11,8 @@ export interface Login extends SqlAddress {
   readonly database: string;
   /** All clients get it, because libpq alone would use TLS with a compute node, and none with PostgreSQL. */
   readonly sslmode: 'disable' | 'require' | 'verify-full';
+  /** Of further compute nodes at the same address. */
+  readonly otherPorts?: readonly number[];
 }
 
 /** How a server distributes tables. */
@@ -116,6 +118,11 @@ export class Schema {
     this.name = name;
   }
 
+  /** The clients of a run take them in turn. */
+  get ports(): readonly number[] {
+    return [this.login.port, ...(this.login.otherPorts ?? [])];
+  }
+
   get #options(): string {
     return `-c search_path=${this.name}`;
   }
@@ -144,7 +151,8 @@ export class Schema {
   ): Promise<T> {
     const opened: Client[] = [];
     const open = async (): Promise<Client> => {
-      const session = await connect(this.login, this.#options);
+      const port = this.ports[opened.length % this.ports.length] ?? this.login.port;
+      const session = await connect({ ...this.login, port }, this.#options);
       opened.push(session);
       this.#sessions.add(session);
       return session;

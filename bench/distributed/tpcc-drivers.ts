@@ -63,11 +63,11 @@ export async function runGoTpc(
   schema: Schema,
   { size, clients, seconds }: TpccRun,
 ): Promise<Tally> {
-  const { hostaddr, port, user, database } = schema.login;
+  const { hostaddr, user, database } = schema.login;
   const options = {
     driver: 'postgres',
     host: hostaddr.includes(':') ? `[${hostaddr}]` : hostaddr,
-    port: String(port),
+    port: schema.ports.join(','),
     user: encodeURIComponent(user),
     db: encodeURIComponent(database),
     warehouses: String(size.warehouses),

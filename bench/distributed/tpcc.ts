@@ -80,11 +80,12 @@ const statementsOnShards = (schema: Schema): Promise<number> =>
 
 /** The statistics of changed tables are renewed when the changes have stopped, which would slow the next server. */
 const samplesEnd = (schema: Schema): Promise<void> =>
-  schema.withSession(async (session) => {
+  schema.withSessions(schema.ports.length, async (sessions) => {
     const working = "SELECT FROM pg_stat_activity WHERE backend_type = 'kluster statistics worker'";
     for (let [seconds, idle] = [0, 0]; seconds < 20 && idle < 3; seconds += 1) {
       await sleep(1000);
-      idle = (await session.query(working)).rowCount === 0 ? idle + 1 : 0;
+      const workers = await Promise.all(sessions.map((session) => session.query(working)));
+      idle = workers.every(({ rowCount }) => rowCount === 0) ? idle + 1 : 0;
     }
   });
 

@@ -6,7 +6,7 @@ import { shardWork, type ShardWork } from '../../test/support/shard-work.ts';
 import { connectTo } from '../support/application.ts';
 import { median } from '../support/statistics.ts';
 import type { Statement } from './statements.ts';
-import { account, creationOf, indexesOf, insertsOf, type Table } from './tables.ts';
+import { account, creationOf, indexesOf, insertsOf, withManyIndexes, type Table } from './tables.ts';
 
 export interface Both<T> {
   readonly kluster: T;
@@ -80,6 +80,37 @@ export async function costOfIndexes(session: Client, rows: number, rounds: numbe
   for (let round = 1; round <= rounds; round += 1)
     ratios.push((await timeFor(account)) / (await timeFor({ ...account, indexes: [] })));
   return median(ratios);
+}
+
+const turnsInRound = 10;
+const lookupsInTurn = 20;
+
+/** In ms: a lookup by an expression that is planned each time. The servers take turns. */
+export async function lookupAmongIndexes(
+  sessions: Both<Client>,
+  rows: number,
+  rounds: number,
+): Promise<Both<number>> {
+  const table = withManyIndexes();
+  const times: Both<number[]> = { kluster: [], postgres: [] };
+  const lookUp = async (subject: keyof typeof times): Promise<void> => {
+    const n = 1 + ((times[subject].length * 7919) % rows);
+    const sql = `SELECT id FROM ${table.name} WHERE lower(email) = 'customer${String(n)}@example.com'`;
+    if ((await sessions[subject].query(sql)).rowCount !== 1)
+      throw new Error(`${subject}: not one row for ${sql}`);
+  };
+  for (const subject of subjects)
+    await runAll(sessions[subject], [
+      creationOf(table),
+      ...indexesOf(table),
+      ...insertsOf(table, 1, rows),
+      `VACUUM ANALYZE ${table.name}`,
+    ]);
+  for (let turn = 1; turn <= rounds * turnsInRound; turn += 1)
+    for (const subject of subjects)
+      while (times[subject].length < turn * lookupsInTurn)
+        times[subject].push(await timed(() => lookUp(subject)));
+  return { kluster: median(times.kluster), postgres: median(times.postgres) };
 }
 
 /** In ms, and in MiB. */

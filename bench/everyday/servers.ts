@@ -30,7 +30,7 @@ async function startCluster(directory: string): Promise<Server> {
     ha_mode: 'no_rep',
     shards: '1',
     nodes: '1',
-    comps: '1',
+    comps: '2',
     innodb_size: String(cacheMegabytes),
   });
   // The workspace ends its processes.

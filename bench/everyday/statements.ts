@@ -1,4 +1,4 @@
-import { insertsOf, stock } from './tables.ts';
+import { insertsOf, shopTables, stock } from './tables.ts';
 
 export interface Statement {
   readonly title: string;
@@ -19,6 +19,10 @@ const lookups: Readonly<Record<string, string>> = {
   'array `@>`': "SELECT id FROM article WHERE labels @> ARRAY['label77'] ORDER BY id",
   'full text `@@`': "SELECT id FROM article WHERE words @@ to_tsquery('simple', 'word77') ORDER BY id",
   '`ILIKE` with trigrams': "SELECT id FROM customer WHERE name ILIKE '%abc12%' ORDER BY id",
+  '`~` with trigrams': "SELECT id FROM customer WHERE name ~ 'abc12[0-9]' ORDER BY id",
+  '`~*` with alternatives': "SELECT id FROM customer WHERE name ~* 'ABC12|DEF34' ORDER BY id",
+  '`~` without four known characters in a row':
+    "SELECT id FROM customer WHERE name ~ 'abc[0-9]d' ORDER BY id",
   'first page by name': 'SELECT id FROM customer ORDER BY name LIMIT 20',
   'first page by name, ICU': 'SELECT id FROM customer ORDER BY sort_name LIMIT 20',
   'first page, `DESC NULLS LAST`': 'SELECT closed FROM customer ORDER BY closed DESC NULLS LAST LIMIT 20',
@@ -48,6 +52,8 @@ const reports: Readonly<Record<string, string>> = {
     WHERE customer_id <= 100 ORDER BY customer_id, paid DESC`,
   'page with `count(*) OVER ()`': 'SELECT id, count(*) OVER () FROM payment ORDER BY id LIMIT 20',
   'sums by day': "SELECT date_trunc('day', paid), sum(price * pieces) FROM payment GROUP BY 1 ORDER BY 1",
+  'count through an expression index':
+    "SELECT count(*) FROM article WHERE details ->> 'code' BETWEEN 'C2' AND 'C3'",
   '`count(*) FILTER`': 'SELECT count(*) FILTER (WHERE pieces > 3), count(DISTINCT pieces) FROM payment',
 };
 
@@ -68,6 +74,29 @@ function changes(rows: number): readonly Statement[] {
   }).map(([title, sql]) => ({ title, sql, before, outcome }));
 }
 
+/** One in fifty customers has left. Their payments come back before each round. */
+function joinedChanges(rows: number): readonly Statement[] {
+  const before = shopTables(rows)
+    .filter(({ name }) => name === 'payment')
+    .flatMap((payment) => insertsOf(payment, 1, rows))
+    .map((insert) => `${insert} WHERE NOT EXISTS (SELECT FROM payment WHERE id = n)`);
+  const ofClosed = 'customer c WHERE c.id = p.customer_id AND c.closed IS NOT NULL';
+  const outcome = 'SELECT count(*), sum(id * pieces) FROM payment';
+  return [
+    {
+      title: '`UPDATE` with a join',
+      sql: `UPDATE payment p SET pieces = pieces + 1 FROM ${ofClosed}`,
+      outcome,
+    },
+    { title: '`DELETE` with a join', sql: `DELETE FROM payment p USING ${ofClosed}`, before, outcome },
+    {
+      title: '`DELETE` of orphans, which finds none',
+      sql: 'DELETE FROM payment p WHERE NOT EXISTS (SELECT FROM customer c WHERE c.id = p.customer_id)',
+      outcome,
+    },
+  ];
+}
+
 /** In the order in which they run. */
 export function statementsFor(rows: number): readonly Statement[] {
   const reads = {
@@ -82,6 +111,7 @@ export function statementsFor(rows: number): readonly Statement[] {
   return [
     ...Object.entries(reads).map(([title, sql]) => ({ title, sql })),
     ...changes(rows),
+    ...joinedChanges(rows),
     { title: '`TRUNCATE`', sql: 'TRUNCATE payment', outcome: 'SELECT count(*) FROM payment', once: true },
   ];
 }

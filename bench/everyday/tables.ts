@@ -79,6 +79,14 @@ export const account: Table = {
   indexes: ['(lower(email))', 'USING gin (details)'],
 };
 
+/** Has 13 indexes with its primary key, and a tenth of the rows. */
+export function withManyIndexes(): Table {
+  const [customer] = shopTables(0);
+  if (customer === undefined) throw new Error('the shop has no tables');
+  const further = ['(email)', '(upper(name))', '(id) WHERE closed IS NOT NULL'];
+  return { ...customer, name: 'member', indexes: [...customer.indexes, ...further] };
+}
+
 export const creationOf = ({ name, columns }: Table): string => `CREATE TABLE ${name} (${columns})`;
 
 export const indexesOf = ({ name, indexes }: Table): readonly string[] =>

@@ -195,6 +195,7 @@ describe('npm run bench', { timeout: longestBenchMs }, () => {
       figures: {
         'time ÷ PostgreSQL, geometric mean': positive,
         'different answers': 0,
+        'lookup among 13 indexes ÷ PostgreSQL': positive,
         'cost of indexes ÷ that in PostgreSQL': positive,
         'memory of a session, MiB': positive,
       },
