@@ -20,6 +20,7 @@
 #include "base/compat.h"
 #include "read/aggregate_result.h"
 #include "read/deparse.h"
+#include "read/indexes/index_only.h"
 #include "read/indexes/portion_plan.h"
 #include "read/indexes/route_text.h"
 #include "read/joins/join_order.h"
@@ -29,6 +30,37 @@
 #include "read/relation.h"
 #include "read/shippable.h"
 #include "read/system_column.h"
+
+static bool
+has_whole_row(void *expressions, Index table)
+{
+	Bitmapset *used = NULL;
+
+	pull_varattnos(expressions, table, &used);
+	return bms_is_member(0 - FirstLowInvalidHeapAttributeNumber, used);
+}
+
+/*
+ * Is the whole row only the copy with which PostgreSQL repeats a join, after a locked row of another table has changed? That needs no other
+ * columns than the first time.
+ */
+static bool
+is_only_copied(PlannerInfo *root, RelOptInfo *rel)
+{
+	const PlanRowMark *mark = get_plan_rowmark(root->rowMarks, rel->relid);
+	const RelOptInfo *named;
+	int uses = 0;
+	const ListCell *cell;
+
+	if (mark == NULL || mark->strength != LCS_NONE || root->parse->commandType == CMD_MERGE ||
+		root->placeholder_list != NIL || kluster_rel(rel)->is_in_union)
+		return false;
+	named = find_base_rel(root, (int) mark->prti);
+	foreach(cell, root->processed_tlist)
+		uses += has_whole_row(lfirst(cell), mark->prti);
+	return uses == 1 && bms_equal(named->attr_needed[0 - named->min_attr], bms_make_singleton(0)) &&
+		   !has_whole_row(root->parse->returningList, mark->prti);
+}
 
 /* The columns of a table that the statement needs, as expressions. */
 static List *
@@ -42,6 +74,11 @@ needed_columns(PlannerInfo *root, const KlusterSelect *select, List *local, bool
 	bool whole_row;
 
 	pull_varattnos((Node *) rel->reltarget->exprs, rel->relid, &used);
+	if (is_only_copied(root, rel))
+	{
+		used = bms_del_member(used, 0 - FirstLowInvalidHeapAttributeNumber);
+		pull_varattnos((Node *) select->where, rel->relid, &used);
+	}
 	pull_varattnos((Node *) local, rel->relid, &used);
 	if (locks_later)
 		kluster_pull_lock_columns(root, select, &used);
@@ -253,10 +290,10 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath
 	if (!of_table)
 		select.targets = target_expressions(scan_targets);
 	kluster_text_init(&text);
-	if (route != NULL)
-		kluster_deparse_route(&deparse, &select, route);
-	else
+	if (route == NULL)
 		kluster_deparse_select(&deparse, &select);
+	else if (!of_table || portions != NIL || !kluster_deparse_index_only(&deparse, &select, route, &local))
+		kluster_deparse_route(&deparse, &select, route);
 	private =
 		list_make5(kluster_text_node(&text), attributes_of(select.targets, of_table),
 				   kinds_of(select.targets), makeInteger((int) (unit != NULL ? unit->shard : info->shard)),
