@@ -85,10 +85,7 @@ export async function runApplications(names: readonly string[]): Promise<void> {
   const unknown = names.find((name) => !known.includes(name));
   if (unknown !== undefined) throw new Error(`${unknown} is none of ${known.join(', ')}`);
   const chosen = applications.filter(({ name }) => names.length === 0 || names.includes(name));
-  // Outside of the project, which does not depend on them.
-  const directory = join(enginesDirectory(), 'test-tools', 'applications');
-  await cp(join('test', 'compat', 'applications', 'programs'), directory, { recursive: true });
-  for (const application of chosen) await install(application, directory);
+  const directory = await installApplications(chosen.map(({ name }) => name));
   await withServers(({ plain, compute }, workspace, engines) =>
     withSecondComputeNode(engines, workspace, async (second) => {
       for (const application of chosen) {
@@ -102,6 +99,16 @@ export async function runApplications(names: readonly string[]): Promise<void> {
       }
     }),
   );
+}
+
+/** Returns their directory, which also has the files of `programs`. */
+export async function installApplications(names: readonly string[]): Promise<string> {
+  // Outside of the project, which does not depend on them.
+  const directory = join(enginesDirectory(), 'test-tools', 'applications');
+  await cp(join('test', 'compat', 'applications', 'programs'), directory, { recursive: true });
+  for (const application of applications)
+    if (names.includes(application.name)) await install(application, directory);
+  return directory;
 }
 
 /** Needs the network only when the libraries have changed. */
