@@ -10,6 +10,7 @@
 #include "catalog/dependency.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_depend.h"
+#include "catalog/pg_foreign_data_wrapper.h"
 #include "catalog/pg_foreign_server.h"
 #include "foreign/foreign.h"
 #include "utils/fmgroids.h"
@@ -20,8 +21,8 @@
 #include "table/foreign_key.h"
 #include "table/table_shape.h"
 
-bool
-kluster_is_compute_key(Oid constraint)
+static bool
+depends_on(Oid constraint, Oid class)
 {
 	Relation catalog = table_open(DependRelationId, AccessShareLock);
 	ScanKeyData keys[2];
@@ -34,10 +35,37 @@ kluster_is_compute_key(Oid constraint)
 	ScanKeyInit(&keys[1], Anum_pg_depend_objid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(constraint));
 	scan = systable_beginscan(catalog, DependDependerIndexId, true, NULL, 2, keys);
 	while (!found && HeapTupleIsValid(tuple = systable_getnext(scan)))
-		found = ((Form_pg_depend) GETSTRUCT(tuple))->refclassid == ForeignServerRelationId;
+		found = ((Form_pg_depend) GETSTRUCT(tuple))->refclassid == class;
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
 	return found;
+}
+
+bool
+kluster_is_compute_key(Oid constraint)
+{
+	return depends_on(constraint, ForeignServerRelationId);
+}
+
+bool
+kluster_awaits_index(Oid constraint)
+{
+	return depends_on(constraint, ForeignDataWrapperRelationId);
+}
+
+void
+kluster_set_awaits_index(Oid constraint, bool awaits)
+{
+	ObjectAddress key = {ConstraintRelationId, constraint};
+	ObjectAddress wrapper = {ForeignDataWrapperRelationId,
+							 GetForeignServerByName(KLUSTER_SERVER, false)->fdwid};
+
+	if (awaits)
+		recordDependencyOn(&key, &wrapper, DEPENDENCY_NORMAL);
+	else
+		(void) deleteDependencyRecordsForClass(key.classId, constraint, wrapper.classId, DEPENDENCY_NORMAL);
+	kluster_invalidate_linked_tables(constraint);
+	CommandCounterIncrement();
 }
 
 void

@@ -27,6 +27,10 @@ extern void kluster_invalidate_linked_tables(Oid constraint);
 /* Stores the decision for this entry alone. */
 extern void kluster_mark_compute_key(Oid constraint);
 
+/* Is it valid, but still without its index on the shard (ddl_foreign_key_place.h)? Its entry then depends on the wrapper too. */
+extern bool kluster_awaits_index(Oid constraint);
+extern void kluster_set_awaits_index(Oid constraint, bool awaits);
+
 /* The compute keys by which the rows of this table refer to others, as KlusterForeignKeyEntry. */
 extern List *kluster_compute_keys_from(Oid relid);
 

@@ -93,7 +93,7 @@ add_index(KlusterTableShape *shape, const KlusterForeignKeyEntry *key)
 		if (kluster_has_equality(&type))
 			kluster_add_key_part(&index, key->columns[i], NULL, false);
 	}
-	if (key->not_valid || index.column_count == 0)
+	if (key->not_valid || index.column_count == 0 || kluster_awaits_index(key->constraint))
 		return;
 	kluster_fit_key(shape, &index, false);
 	for (int i = 0; i < shape->key_count; i++)

@@ -1,5 +1,7 @@
 import type { Client } from 'pg';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { readIndexedTables } from '../../../src/base/engines/postgres/indexes.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import {
   openIntents,
@@ -82,6 +84,7 @@ const instantChanges = [
   'ADD CHECK (n < 0 OR id > 2000) NOT VALID',
   'ADD FOREIGN KEY (kind) REFERENCES kind NOT VALID',
   'ADD FOREIGN KEY (maker) REFERENCES kind NOT VALID',
+  'ADD seller int REFERENCES kind ON DELETE CASCADE',
   'RENAME TO items',
 ];
 
@@ -110,6 +113,38 @@ test('what PostgreSQL does without reading the table reads no shard, nor does it
     `${String(rows)} 200`,
   ]);
   expect(await openIntents(node)).toBe(0);
+});
+
+test.each([1, 4])('a new column with a foreign key gets its index later, in %i tables', async (parts) => {
+  const place = parts === 1 ? 'shard = 1' : `distribute_by = id, partitions = ${String(parts)}`;
+  await one.query(`CREATE TABLE items (id int PRIMARY KEY) WITH (${place});
+    INSERT INTO items SELECT generate_series(1, ${String(rows)})`);
+  onTestFinished(async () => {
+    await one.query('DROP TABLE items');
+  });
+  const [built, two] = [await builtIndexes(), await other.session()];
+  const awaiting = async (): Promise<number | undefined> => {
+    const tables = await withPostgres(other.address, AbortSignal.timeout(patiently.timeout), (session) =>
+      readIndexedTables(session, 'postgres'),
+    );
+    return tables?.filter(({ name, lacksStamps }) => lacksStamps && name.startsWith('items')).length;
+  };
+  await expect(one.query('ALTER TABLE items ADD a int DEFAULT 9 REFERENCES kind')).rejects.toMatchObject({
+    code: '23503',
+  });
+  await one.query(
+    'ALTER TABLE items ADD a int REFERENCES kind, ADD b int DEFAULT 1, ADD FOREIGN KEY (b) REFERENCES kind',
+  );
+  for (const violation of ['UPDATE items SET a = 9 WHERE id = 1', 'DELETE FROM kind'])
+    await expect(two.query(violation)).rejects.toMatchObject({ code: '23503' });
+  expect([await builtIndexes(), await awaiting()]).toEqual([built, parts]);
+  await one.query('REINDEX (STAMPS) TABLE CONCURRENTLY items');
+  expect([(await builtIndexes()).length, await awaiting()]).toEqual([
+    built.length + 2 * Math.ceil(parts / 2),
+    0,
+  ]);
+  await two.query('ALTER TABLE items DROP a, DROP b');
+  expect(await builtIndexes()).toEqual(built);
 });
 
 test('a table has an attribute with the number of row versions that InnoDB has used up', async () => {

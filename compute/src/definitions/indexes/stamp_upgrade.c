@@ -25,6 +25,7 @@
 #include "definitions/tables/ddl_track.h"
 #include "remote/connection.h"
 #include "remote/statements/script.h"
+#include "table/compute_key.h"
 #include "table/keys/key_lock.h"
 #include "table/shape_text.h"
 #include "types/stand_in.h"
@@ -146,6 +147,34 @@ add_at_shards(Oid relid)
 	return after;
 }
 
+static List *
+lock_with_partitions(Oid relid)
+{
+	LockRelationOid(relid, ShareUpdateExclusiveLock);
+	return get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE
+			   ? find_all_inheritors(relid, ShareUpdateExclusiveLock, NULL)
+			   : list_make1_oid(relid);
+}
+
+static void
+index_foreign_keys(Oid relid)
+{
+	ListCell *table;
+	ListCell *cell;
+
+	foreach(table, lock_with_partitions(relid))
+		foreach(cell, kluster_compute_keys_from(lfirst_oid(table)))
+		{
+			const KlusterForeignKeyEntry *key = lfirst(cell);
+
+			if (!kluster_awaits_index(key->constraint))
+				continue;
+			kluster_track_change(key->relid);
+			kluster_set_awaits_index(key->constraint, false);
+		}
+	kluster_track_settle();
+}
+
 void
 kluster_upgrade_stamps(Oid relid)
 {
@@ -153,7 +182,10 @@ kluster_upgrade_stamps(Oid relid)
 	ListCell *cell;
 
 	if (kluster_replaying())
+	{
+		index_foreign_keys(relid);
 		return;
+	}
 	if (!object_ownercheck(RelationRelationId, relid, GetUserId()))
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_TABLE, get_rel_name(relid));
 	if (!kluster_may_add_stamps())
@@ -168,17 +200,17 @@ kluster_upgrade_stamps(Oid relid)
 						errmsg("table \"%s\" cannot get stamps after other DDL of the transaction",
 							   get_rel_name(relid)),
 						errhint("Run the statement in a transaction of its own.")));
-	LockRelationOid(relid, ShareUpdateExclusiveLock);
-	foreach(cell, get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE
-					  ? find_all_inheritors(relid, ShareUpdateExclusiveLock, NULL)
-					  : list_make1_oid(relid))
+	foreach(cell, lock_with_partitions(relid))
 		if (kluster_is_managed(lfirst_oid(cell)))
 			shapes = lappend(shapes, add_at_shards(lfirst_oid(cell)));
+	index_foreign_keys(relid);
 	kluster_lock_without_queue(relid, AccessExclusiveLock);
 	foreach(cell, shapes)
 	{
 		const KlusterTableShape *shape = lfirst(cell);
 
-		kluster_decide_stamps(shape->relid, shape->stamps);
+		/* The index of a foreign key may have taken the last place. */
+		kluster_decide_stamps(shape->relid,
+							  Min(shape->stamps, kluster_possible_stamps(kluster_read_shape(shape->relid))));
 	}
 }

@@ -3,6 +3,8 @@
  *
  * The shard adds the columns under a short lock, and builds the index while others write, who need not know about it. Then the table is
  * locked again. So all transactions that have locked rows without the index have ended before the first one relies on it.
+ *
+ * It also builds the other indexes that row locks need: those which foreign keys await (table/compute_key.h).
  */
 #ifndef KLUSTER_STAMP_UPGRADE_H
 #define KLUSTER_STAMP_UPGRADE_H

@@ -260,7 +260,14 @@ add_key(Relation relation, const KlusterForeignKeyEntry *entry, bool suits_shard
 List *
 kluster_add_foreign_key(Relation relation, const KlusterForeignKeyEntry *entry, bool suits_shard)
 {
-	return add_key(relation, entry, suits_shard, entry->name);
+	bool postpones = kluster_postpones_index(relation, entry);
+	List *created = add_key(relation, entry, suits_shard && !postpones, entry->name);
+	ListCell *cell;
+
+	foreach(cell, postpones ? created : NIL)
+		if (kluster_is_sharded(kluster_read_foreign_key_entry(lfirst_oid(cell))->relid))
+			kluster_set_awaits_index(lfirst_oid(cell), true);
+	return created;
 }
 
 List *

@@ -6,6 +6,7 @@
 #include "access/genam.h"
 #include "access/table.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_inherits.h"
 #include "commands/trigger.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
@@ -17,6 +18,7 @@
 #include "definitions/log/ddl_decision.h"
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/tables/ddl_autocommit.h"
+#include "definitions/tables/ddl_value.h"
 #include "definitions/tables/table_size.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_shards.h"
@@ -86,6 +88,42 @@ kluster_would_delay(Oid constraint)
 		lacks_index(key->relid, constraint) && kluster_is_large(kluster_read_place(key->relid)))
 		kluster_decide(decision);
 	return kluster_is_decided(decision);
+}
+
+/* Does the statement add a column of the key, without an index that begins with it? */
+static bool
+adds_bare_column(const KlusterTableShape *before, Oid whole, const KlusterForeignKeyEntry *key)
+{
+	const KlusterTableShape *after = kluster_read_shape(before->relid);
+
+	for (int i = 0; i < key->count; i++)
+	{
+		AttrNumber number = get_attnum(before->relid, get_attname(whole, key->columns[i], false));
+		bool is_bare = kluster_shape_column(before, number) == NULL;
+
+		for (int k = 0; k < after->key_count; k++)
+			is_bare = is_bare && after->keys[k].columns[0] != number;
+		if (is_bare)
+			return true;
+	}
+	return false;
+}
+
+bool
+kluster_postpones_index(Relation relation, const KlusterForeignKeyEntry *key)
+{
+	Oid relid = RelationGetRelid(relation);
+	List *befores = NIL;
+	ListCell *cell;
+
+	foreach(cell, is_partitioned(relation) ? find_all_inheritors(relid, NoLock, NULL) : list_make1_oid(relid))
+		if (kluster_shape_at_shards(lfirst_oid(cell)) != NULL)
+			befores = lappend(befores, kluster_shape_at_shards(lfirst_oid(cell)));
+	return kluster_follows_new_rule(psprintf("later index for %s of %s", key->name,
+											 kluster_quoted_name(relid)),
+									!key->not_valid && befores != NIL &&
+										adds_bare_column(linitial(befores), relid, key) &&
+										kluster_are_large(befores));
 }
 
 bool
@@ -220,6 +258,18 @@ check_table(const KlusterForeignKeyEntry *key)
 	PG_END_TRY();
 }
 
+/* For a new key that awaits its index: if it has only one column, this is new too. */
+static bool
+has_only_nulls(const KlusterForeignKeyEntry *key)
+{
+	Relation relation = table_open(key->relid, NoLock);
+	Node *value = kluster_column_default(relation, key->columns[0]);
+	bool has = key->count == 1 && value == NULL && !kluster_differs_by_row(relation, key->columns[0]);
+
+	table_close(relation, NoLock);
+	return has;
+}
+
 void
 kluster_check_references(const List *constraints)
 {
@@ -231,7 +281,8 @@ kluster_check_references(const List *constraints)
 		const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(lfirst_oid(cell));
 
 		if (!key->not_valid && !kluster_is_kept_key(key->constraint) && kluster_is_sharded(key->relid) &&
-			kluster_is_compute_key(key->constraint))
+			kluster_is_compute_key(key->constraint) &&
+			!(kluster_awaits_index(key->constraint) && has_only_nulls(key)))
 			check_table(key);
 	}
 }

@@ -11,6 +11,8 @@
 
 #include "utils/relcache.h"
 
+#include "table/foreign_key_entry.h"
+
 /* Raises the error for a foreign key that nobody can enforce. */
 extern void kluster_refuse_foreign_key(const char *name, Relation relation, const char *reason);
 
@@ -25,6 +27,12 @@ extern bool kluster_are_on_one_shard(Relation relation, Relation referenced);
 
 /* Is it a new key that is NOT VALID, for which the shard would have to read a large table nevertheless, to build an index? */
 extern bool kluster_would_delay(Oid constraint);
+
+/*
+ * The same for a valid key that is about to be created together with one of its columns. Writers would wait for the index, so the manager
+ * has it built later (indexes/stamp_upgrade.h).
+ */
+extern bool kluster_postpones_index(Relation relation, const KlusterForeignKeyEntry *key);
 
 /* Is it a new key whose columns do not fit into an index of the shard? */
 extern bool kluster_lacks_room(Relation relation, Oid constraint);

@@ -26,7 +26,7 @@ export interface IndexedTable extends TablePlace {
   readonly rows: number;
   /** Whether compute nodes compute columns for its indexes. */
   readonly hasColumns: boolean;
-  /** Whether it is from before the stamps for row locks (`compute/src/table/row_stamps.h`). */
+  /** Whether it is from before the stamps for row locks (`compute/src/table/row_stamps.h`), or a foreign key awaits its index. `addStamps` mends both. */
   readonly lacksStamps: boolean;
   readonly flawed: readonly FlawedIndex[];
 }
@@ -60,7 +60,10 @@ const selectIndexes = `
     FULL JOIN (SELECT ftrelid AS table_name FROM pg_foreign_table JOIN pg_class ON oid = ftrelid
                 WHERE ftserver = (SELECT oid FROM pg_foreign_server WHERE srvname = 'kluster') AND 'managed=true' = ANY (ftoptions)
                   AND NOT ftoptions && '{stamps=0,stamps=1,stamps=2}' AND relnamespace <> 'kluster'::regnamespace
-                  AND relpersistence <> 't') AS unstamped USING (table_name)
+                  AND relpersistence <> 't'
+               UNION SELECT own.refobjid FROM pg_depend AS mark JOIN pg_depend AS own USING (classid, objid)
+                WHERE classid = 'pg_constraint'::regclass AND mark.refclassid = 'pg_foreign_data_wrapper'::regclass
+                  AND own.refclassid = 'pg_class'::regclass AND own.deptype = 'a') AS unstamped USING (table_name)
     JOIN pg_class AS own ON own.oid = table_name AND own.relkind <> 'p'
     JOIN pg_namespace AS schema ON schema.oid = own.relnamespace
     LEFT JOIN pg_class AS index ON index.oid = flawed.index_name

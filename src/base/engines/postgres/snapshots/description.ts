@@ -20,8 +20,8 @@ export const describingSettings = {
   'kluster.show_foreign_tables': 'on',
 };
 
-/** What the extension notes in `pg_depend AS d`: keys of the compute nodes, shards that nobody has named, generated partitions. */
-export const isMark = `(d.classid = 'pg_constraint'::regclass AND d.refclassid = 'pg_foreign_server'::regclass
+/** What the extension notes in `pg_depend AS d`: keys of the compute nodes and their awaited indexes, shards that nobody has named, generated partitions. */
+export const isMark = `(d.classid = 'pg_constraint'::regclass AND d.refclassid IN ('pg_foreign_server'::regclass, 'pg_foreign_data_wrapper'::regclass)
   OR d.classid = 'pg_constraint'::regclass AND d.refclassid = 'pg_class'::regclass AND d.refobjsubid = 0 AND d.deptype = 'n'
      AND EXISTS (SELECT FROM pg_constraint AS key WHERE key.oid = d.objid AND key.contype = 'f' AND d.refobjid IN (key.conrelid, key.confrelid))
   OR d.classid = 'pg_class'::regclass AND d.refclassid = 'pg_foreign_data_wrapper'::regclass
@@ -210,7 +210,7 @@ export const selectLines = (queries: string, isChosen: Choice, more: string): st
              (SELECT refobjid::regrole FROM pg_shdepend WHERE (classid, objid, deptype) = (class, id, 'o')
                  AND dbid IN (0, (SELECT oid FROM pg_database WHERE datname = current_database())) LIMIT 1),
              ARRAY(SELECT refclassid FROM pg_depend AS d WHERE (classid, objid) = (class, id) AND ${isMark}
-                      AND refclassid <> ${regclass('pg_foreign_data_wrapper')} ORDER BY 1)),
+                      AND (classid, refclassid) <> (${regclass('pg_class')}, ${regclass('pg_foreign_data_wrapper')}) ORDER BY 1)),
            concat(${plain('detail')}, ARRAY(SELECT row(objsubid, description) FROM pg_description WHERE (classoid, objoid) = (class, id) ORDER BY objsubid)),
            CASE WHEN class = ${regclass('pg_class')} THEN concat(
              (SELECT ${sorted('ftoptions')} FROM pg_foreign_table WHERE ftrelid = objects.id),
