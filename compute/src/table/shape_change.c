@@ -601,6 +601,28 @@ drop_foreign_key(StringInfo out, const KlusterTableShape *shape, const KlusterFo
 		named_clause(out, "DROP INDEX ", key->name);
 }
 
+/* Renames a key that comes or goes from or to the own index of a foreign key, if the two are equal. `gets`: to that index. */
+static bool
+rename_own_index(Change *change, const KlusterForeignKeyShape *key, bool gets, Clauses *clauses)
+{
+	const KlusterTableShape *linked = gets ? change->after : change->before;
+	const KlusterTableShape *keyed = gets ? change->before : change->after;
+
+	for (int i = 0; i < keyed->key_count; i++)
+	{
+		KlusterKeyShape *index = &keyed->keys[i];
+
+		if ((gets ? change->successors[i] : predecessor_of(change, index)) != NULL ||
+			list_member_ptr(change->passed, index) || !kluster_equals_own_index(keyed, index, linked, key))
+			continue;
+		change->passed = lappend(change->passed, index);
+		rename_both_ways(clauses, "RENAME INDEX ", gets ? index->name : key->name,
+						 gets ? key->name : index->name);
+		return true;
+	}
+	return false;
+}
+
 /*
  * An unchanged foreign key needs its own index when the last other suitable one is dropped. It no longer needs it when there is
  * another one.
@@ -611,7 +633,8 @@ compare_own_index(Change *change, const KlusterForeignKeyShape *key)
 	bool had = kluster_needs_index(change->before, key);
 	Clauses *clauses = clauses_of(change, had ? ADD_KEYS : DROP_KEYS);
 
-	if (had == kluster_needs_index(change->after, key) || key->name == NULL)
+	if (had == kluster_needs_index(change->after, key) || key->name == NULL ||
+		rename_own_index(change, key, !had, clauses))
 		return;
 	named_clause(had ? &clauses->now : &clauses->back, "DROP INDEX ", key->name);
 	kluster_append_own_index(clause(had ? &clauses->back : &clauses->now, "ADD "),
@@ -622,25 +645,14 @@ compare_own_index(Change *change, const KlusterForeignKeyShape *key)
 static bool
 pass_index(Change *change, const KlusterForeignKeyShape *key, bool adds)
 {
-	const KlusterTableShape *linked = adds ? change->after : change->before;
-	const KlusterTableShape *keyed = adds ? change->before : change->after;
 	Clauses *clauses = clauses_of(change, adds ? ADD_KEYS : DROP_KEYS);
 
-	for (int i = 0; i < keyed->key_count; i++)
-	{
-		KlusterKeyShape *index = &keyed->keys[i];
-
-		if ((adds ? change->successors[i] : predecessor_of(change, index)) != NULL ||
-			list_member_ptr(change->passed, index) || !kluster_equals_own_index(keyed, index, linked, key))
-			continue;
-		change->passed = lappend(change->passed, index);
-		named_clause(adds ? &clauses->back : &clauses->now, "DROP FOREIGN KEY ", key->name);
-		kluster_append_foreign_key(clause(adds ? &clauses->now : &clauses->back, "ADD "), linked, key);
-		rename_both_ways(clauses, "RENAME INDEX ", adds ? index->name : key->name,
-						 adds ? key->name : index->name);
-		return true;
-	}
-	return false;
+	if (!rename_own_index(change, key, adds, clauses))
+		return false;
+	named_clause(adds ? &clauses->back : &clauses->now, "DROP FOREIGN KEY ", key->name);
+	kluster_append_foreign_key(clause(adds ? &clauses->now : &clauses->back, "ADD "),
+							   adds ? change->after : change->before, key);
+	return true;
 }
 
 static void
@@ -743,9 +755,10 @@ kluster_shape_change(const KlusterTableShape *before, const KlusterTableShape *a
 		step = palloc(sizeof(KlusterShapeStep));
 		step->now = change.stages[i].now.data;
 		step->adds_key = i == ADD_KEYS || i == ADD_KEY_LOCK;
-		step->is_only_indexes = (i == DROP_KEYS || i == ADD_KEYS) && !change.is_one_step &&
-								before->foreign_key_count + after->foreign_key_count == 0 &&
-								!kluster_rewrites_for_keys(before, after);
+		step->is_only_indexes =
+			i == DROP_KEY_LOCK || i == ADD_KEY_LOCK ||
+			((i == DROP_KEYS || i == ADD_KEYS) && !change.is_one_step &&
+			 strstr(step->now, "FOREIGN KEY") == NULL && !kluster_rewrites_for_keys(before, after));
 		step->changes_row = i == ADD_COLUMNS || i == ADD_LAYERS || i == ADD_STAMPS || i == DROP_STAMPS ||
 							i == ADD_VIRTUAL_COLUMNS || i == DROP_VIRTUAL_COLUMNS ||
 							(i == RENAME_COLUMNS && change.at_commit.len > 0);

@@ -300,6 +300,14 @@ test('DDL writes its intents and asks each shard once, however many partitions t
     ['INSERT INTO many SELECT generate_series(1, 100); SET kluster.small_table_rows = 0', [0, 0, 0, 0, 0]],
     ['BEGIN; TRUNCATE many; RESET kluster.small_table_rows; COMMIT', [3, 1, 0, 4, 0]],
     ['DROP TABLE many', [1, 1, 0, 1, 0]],
+    // A table that is new in its transaction needs no further intents, digests or marks.
+    [
+      `CREATE TABLE many (id int, a int) WITH (shard = 1); ALTER TABLE many ADD PRIMARY KEY (id);
+        ALTER TABLE many ADD FOREIGN KEY (a) REFERENCES many; CREATE INDEX many_a ON many (a)`,
+      [1, 0, 1, 6, 0],
+    ],
+    ['CREATE INDEX ON many (a, id)', [1, 0, 1, 1, marksOfIndex / 4]],
+    ['DROP TABLE many', [1, 1, 0, 1, 0]],
   ] as const) {
     const before = await counts();
     await one.query(statement);
@@ -313,7 +321,7 @@ test('DDL writes its intents and asks each shard once, however many partitions t
 });
 
 test('the changes of an index do not rebuild its table', async () => {
-  await one.query('CREATE TABLE steady (id int PRIMARY KEY, a int) WITH (shard = 1)');
+  await one.query('CREATE TABLE steady (id int PRIMARY KEY, a int REFERENCES steady) WITH (shard = 1)');
   const identity = () =>
     rowsAt(node, 1, "SELECT TABLE_ID FROM information_schema.INNODB_TABLES WHERE NAME LIKE '%/steady'");
   const before = await identity();

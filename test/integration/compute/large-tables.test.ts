@@ -166,6 +166,15 @@ test('a constraint USING INDEX keeps the index of the shard', async () => {
   await expect(one.query('UPDATE item SET n = 1')).rejects.toMatchObject({ constraint: 'one_n' });
 });
 
+test('an index takes the place of the equal one of a foreign key, and gives it back', async () => {
+  await createItems();
+  await one.query('ALTER TABLE item ADD FOREIGN KEY (maker) REFERENCES kind');
+  const built = await builtIndexes();
+  for (const change of ['CREATE INDEX by_maker ON item (maker)', 'DROP INDEX by_maker'])
+    for (const end of ['ROLLBACK', 'COMMIT']) await one.query(`BEGIN; ${change}; ${end}`);
+  expect(await builtIndexes()).toEqual(built);
+});
+
 test('writers go on while an index waits for a running transaction', async () => {
   await createItems();
   const [running, writers] = [await other.session(), [await node.session(), await other.session()]];

@@ -26,6 +26,9 @@
 /* In ms; the same for the lock of a name. It keeps no query waiting, so a slow answer need not end the statement. */
 #define WAIT_FOR_NAME 1000
 
+/* In ms; between two readings of the members during a wait. It takes seconds until one counts as silent. */
+#define MEMBERS_PAUSE 100
+
 uint32
 kluster_first_node(void)
 {
@@ -95,7 +98,9 @@ typedef struct Waiting
 	const KlusterLocker *locker;
 	uint32 only;
 	const char *relation;
-	bool has_all; /* no node was left out */
+	bool has_all;  /* no node was left out */
+	List *members; /* NIL: they must be read */
+	TimestampTz members_at;
 } Waiting;
 
 /* Is there nothing more to wait for from this node? */
@@ -113,14 +118,29 @@ is_settled(Waiting *waiting, const KlusterMember *member, const KlusterAnswer *a
 		return false;
 	if (!member->fenced)
 		kluster_go_on_without(member->comp_id);
+	waiting->members = NIL;
 	waiting->has_all = false;
 	return true;
+}
+
+/* Resets the current memory context when it reads them. A node that joins later finds the row of the locker itself. */
+static List *
+recent_members(Waiting *waiting)
+{
+	if (waiting->members == NIL ||
+		TimestampDifferenceExceeds(waiting->members_at, GetCurrentTimestamp(), MEMBERS_PAUSE))
+	{
+		MemoryContextReset(CurrentMemoryContext);
+		waiting->members = kluster_read_members();
+		waiting->members_at = GetCurrentTimestamp();
+	}
+	return waiting->members;
 }
 
 static bool
 has_answers(Waiting *waiting)
 {
-	List *members = kluster_read_members();
+	List *members = recent_members(waiting);
 	List *answers = kluster_answers(waiting->locker->token);
 	bool settled = true;
 	ListCell *cell;
@@ -154,7 +174,6 @@ kluster_await_answers(const KlusterLocker *locker, uint32 only, TimestampTz sinc
 									   Max(LockTimeout, relation != NULL ? ROUND_TRIP : WAIT_FOR_NAME)))
 			ereport(ERROR,
 					(errcode(ERRCODE_LOCK_NOT_AVAILABLE), errmsg("canceling statement due to lock timeout")));
-		MemoryContextReset(round);
 		if (TimestampDifferenceExceeds(since, GetCurrentTimestamp(), ROUND_TRIP))
 			kluster_note_wait(KLUSTER_FOR_ANSWERS, 0, relation);
 		is_due = pause_after(&wait, since);

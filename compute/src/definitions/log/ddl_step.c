@@ -151,6 +151,26 @@ kluster_steps_creation(List *steps, uint32 shard, const char *database, const ch
 	return NULL;
 }
 
+KlusterStep *
+kluster_steps_bare_creation(List *steps, uint32 shard, const char *database, const char *table,
+							const List *texts)
+{
+	for (int i = list_length(steps) - 1; i >= 0; i--)
+	{
+		KlusterStep *step = list_nth(steps, i);
+		const ListCell *cell;
+
+		if (step->intent.shard != shard || step->intent.undo == NULL)
+			continue;
+		if (is_same(step->intent.guard_database, step->intent.guard_table, database, table))
+			return step->creation != KLUSTER_CREATES_NOTHING && !step->cancelled ? step : NULL;
+		foreach(cell, step->creation == KLUSTER_CREATES_NOTHING ? texts : NIL)
+			if (strstr(step->intent.undo, lfirst(cell)) != NULL)
+				return NULL;
+	}
+	return NULL;
+}
+
 bool
 kluster_steps_alter(List *steps, const KlusterStep *creation)
 {

@@ -44,6 +44,13 @@ extern bool kluster_steps_drop(List *steps, uint32 shard, const char *database, 
 extern const KlusterStep *
 kluster_steps_creation(List *steps, uint32 shard, const char *database, const char *table);
 
+/*
+ * The step that has created the table under this name, if no undo between now and its DROP TABLE names one of `texts`
+ * (kluster_table_text()), except to drop it. Otherwise NULL.
+ */
+extern KlusterStep *kluster_steps_bare_creation(List *steps, uint32 shard, const char *database,
+												const char *table, const List *texts);
+
 /* Has a later step changed the table that this one has created? */
 extern bool kluster_steps_alter(List *steps, const KlusterStep *creation);
 

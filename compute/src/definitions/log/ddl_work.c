@@ -316,7 +316,10 @@ admit(const List *works)
 		const KlusterWork *todo = lfirst(cell);
 
 		refuse_blocked(todo->shard);
-		if (todo->sql != NULL && !work.is_exclusive)
+		/* For a new table, its creation has asked. */
+		if (todo->sql != NULL && !work.is_exclusive &&
+			(todo->former_table != NULL || todo->creation != KLUSTER_CREATES_NOTHING ||
+			 !kluster_work_has_created(todo->shard, todo->database, todo->table)))
 			shards = list_append_unique_oid(shards, todo->shard);
 	}
 	kluster_spread_locks();
@@ -354,7 +357,8 @@ run_works(const List *works, const KlusterWork *volatile *running)
 			else if (script->state != KLUSTER_SCRIPT_DONE)
 			{
 				*running = lfirst(todo);
-				kluster_run_script(script->shard, script->text, 0);
+				kluster_run_script(script->shard, script->text,
+								   script->state == KLUSTER_SCRIPT_NEW ? (*running)->options : 0);
 				*running = NULL;
 				script->state = KLUSTER_SCRIPT_DONE;
 			}
@@ -404,6 +408,26 @@ const char *
 kluster_work_standing_mark(uint32 shard, const char *database, const char *table)
 {
 	return kluster_steps_mark(work.steps, shard, database, table);
+}
+
+bool
+kluster_work_has_created(uint32 shard, const char *database, const char *table)
+{
+	return kluster_steps_bare_creation(work.steps, shard, database, table, NIL) != NULL;
+}
+
+const char *
+kluster_work_extend_creation(uint32 shard, const char *database, const char *table, List *referenced)
+{
+	KlusterStep *step = kluster_steps_bare_creation(work.steps, shard, database, table,
+													lappend(referenced, kluster_table_text(database, table)));
+
+	/* Beside earlier versions, only the write of an intent shows that nobody has undone the creation. */
+	if (step == NULL || step->level != GetCurrentTransactionNestLevel() || work.is_exclusive)
+		return NULL;
+	/* It may get foreign keys. */
+	step->creation = KLUSTER_CREATES_TABLE;
+	return step->intent.mark;
 }
 
 bool

@@ -67,6 +67,17 @@ extern char *kluster_work_mark(void);
  */
 extern const char *kluster_work_standing_mark(uint32 shard, const char *database, const char *table);
 
+/* Has this transaction created a table of this name? It may be false after a change of the table. */
+extern bool kluster_work_has_created(uint32 shard, const char *database, const char *table);
+
+/*
+ * Call it before a change of a table. If every rollback of the change drops the table, and nothing on the way there depends on its
+ * definition, the change needs no undo: then this returns the mark that the table must keep, otherwise NULL. `referenced`: the
+ * tables to which it will refer, as kluster_table_text().
+ */
+extern const char *
+kluster_work_extend_creation(uint32 shard, const char *database, const char *table, List *referenced);
+
 /* Does a step create its table? Then the rows of the table need no undo (saved_rows.h). */
 typedef enum KlusterCreation
 {
@@ -84,6 +95,7 @@ typedef struct KlusterWork
 {
 	uint32 shard;
 	const char *sql;
+	int options; /* for this script (script.h) */
 	const char *undo;
 	const char *database; /* name of the table after `sql`; NULL: no table */
 	const char *table;

@@ -15,6 +15,7 @@
 #include "remote/connection.h"
 #include "remote/statements/metadata.h"
 #include "remote/statements/progress.h"
+#include "remote/statements/script.h"
 #include "table/mirrors.h"
 #include "table/shape_text.h"
 
@@ -128,6 +129,7 @@ typedef struct Turn
 	KlusterWork work; /* first, so that a list of turns is one of works */
 	KlusterTableSteps *table;
 	const KlusterShapeStep *step;
+	const char *created; /* the mark of a new table whose step needs no undo; otherwise NULL */
 	const char *facts[lengthof(parts) + 1]; /* the parts of the digest, and the row versions */
 } Turn;
 
@@ -209,8 +211,13 @@ ask_facts(const List *turns)
 	List *results = NIL;
 	ListCell *group;
 	ListCell *result;
+	List *rest = NIL;
+	const ListCell *cell;
 
-	for (List *rest = list_copy(turns); rest != NIL;)
+	foreach(cell, turns)
+		if (((const Turn *) lfirst(cell))->created == NULL)
+			rest = lappend(rest, lfirst(cell));
+	while (rest != NIL)
 	{
 		List *taken = take_neighbours(&rest);
 
@@ -223,46 +230,97 @@ ask_facts(const List *turns)
 		take_facts(lfirst(group), lfirst(result));
 }
 
+/* With the mark, kluster_end_statement() finds a statement that is still running. */
+static char *
+alter_text(const KlusterWork *work)
+{
+	return psprintf("ALTER TABLE %s /* %s */", kluster_table_text(work->database, work->table), work->mark);
+}
+
+static void
+plan_with_undo(Turn *turn)
+{
+	const KlusterShapeStep *step = turn->step;
+	KlusterWork *work = &turn->work;
+	char *alter = alter_text(work);
+	const char *standing = kluster_work_standing_mark(work->shard, work->database, work->table);
+	char *digest = digest_text(turn->table->place);
+	char *before = psprintf("%s.%s.%s", turn->facts[0], turn->facts[1], turn->facts[2]);
+	int versions = atoi(turn->facts[lengthof(parts)]);
+
+	work->sql = psprintf("SELECT 1 FROM DUAL WHERE %s <> '%s'; %s %s", digest, before, alter, step->now);
+	if (step->is_only_indexes && version_of(work->shard) >= 90700)
+		work->sql = psprintf("%s, COMMENT '%s'", work->sql, work->mark);
+	else
+		work->sql =
+			psprintf("%s COMMENT '%s'%s" MARK_METHOD "; %s", alter, work->mark,
+					 step->changes_row ? row_versions_clause(versions + 1, work->shard) : "", work->sql);
+	if (step->then != NULL)
+		work->sql = psprintf("%s; %s %s", work->sql, alter, step->then);
+	work->undo = psprintf("%s COMMENT '%s'%s", alter, standing,
+						  step->changes_row ? row_versions_clause(versions + 2, work->shard) : "");
+	/* After a lock timeout, the mark of the first step stays: its removal would wait for the same lock. */
+	if (step->back != NULL)
+		work->undo = psprintf("SELECT %d FROM DUAL WHERE %s = '%s'; %s %s; %s", standing[0] == '\0' ? 2 : 1,
+							  digest, before, alter, step->back, work->undo);
+	if (step == llast(turn->table->steps))
+		work->doubts = turn->table->doubts;
+}
+
+static void
+plan_without_undo(Turn *turn)
+{
+	KlusterWork *work = &turn->work;
+	char *alter = alter_text(work);
+
+	work->sql = psprintf("%s %s", alter, turn->step->now);
+	if (turn->step->changes_row)
+		work->sql =
+			psprintf("%s COMMENT '%s'%s" MARK_METHOD "; %s", alter, work->mark,
+					 row_versions_clause(row_versions(turn->table->place, work->shard) + 1, work->shard),
+					 work->sql);
+}
+
 static void
 plan_turn(Turn *turn)
 {
-	const KlusterTableShape *place = turn->table->place;
-	const KlusterShapeStep *step = turn->step;
-	uint32 shard = turn->table->shard;
-	char *mark = kluster_work_mark();
-	/* With the mark, kluster_end_statement() finds a statement that is still running. */
-	char *alter =
-		psprintf("ALTER TABLE %s /* %s */", kluster_table_text(place->database, place->table), mark);
-	const char *standing = kluster_work_standing_mark(shard, place->database, place->table);
-	char *digest = digest_text(place);
-	char *before = psprintf("%s.%s.%s", turn->facts[0], turn->facts[1], turn->facts[2]);
-	int versions = atoi(turn->facts[lengthof(parts)]);
-	KlusterWork work = {.shard = shard, .database = place->database, .table = place->table, .mark = mark};
+	KlusterTableSteps *table = turn->table;
 
-	work.sql = psprintf("SELECT 1 FROM DUAL WHERE %s <> '%s'; %s %s", digest, before, alter, step->now);
-	if (step->is_only_indexes && version_of(shard) >= 90700)
-		work.sql = psprintf("%s, COMMENT '%s'", work.sql, mark);
+	table->mark = turn->created != NULL ? turn->created : kluster_work_mark();
+	turn->work = (KlusterWork){.shard = table->shard,
+							   .options = KLUSTER_SCRIPT_FRESH,
+							   .database = table->place->database,
+							   .table = table->place->table,
+							   .mark = table->mark,
+							   .put_off = turn->step == llast(table->steps) ? table->put_off : NULL};
+	if (turn->created != NULL)
+		plan_without_undo(turn);
 	else
-		work.sql = psprintf("%s COMMENT '%s'%s" MARK_METHOD "; %s", alter, mark,
-							step->changes_row ? row_versions_clause(versions + 1, shard) : "", work.sql);
-	if (step->then != NULL)
-		work.sql = psprintf("%s; %s %s", work.sql, alter, step->then);
-	if (turn->table->skips_foreign_keys)
-		work.sql =
-			psprintf("SET SESSION foreign_key_checks = 0; %s; SET SESSION foreign_key_checks = 1", work.sql);
-	work.undo = psprintf("%s COMMENT '%s'%s", alter, standing,
-						 step->changes_row ? row_versions_clause(versions + 2, shard) : "");
-	/* After a lock timeout, the mark of the first step stays: its removal would wait for the same lock. */
-	if (step->back != NULL)
-		work.undo = psprintf("SELECT %d FROM DUAL WHERE %s = '%s'; %s %s; %s", standing[0] == '\0' ? 2 : 1,
-							 digest, before, alter, step->back, work.undo);
-	if (step == llast(turn->table->steps))
-	{
-		work.put_off = turn->table->put_off;
-		work.doubts = turn->table->doubts;
-	}
-	turn->table->mark = mark;
-	turn->work = work;
+		plan_with_undo(turn);
+	if (table->skips_foreign_keys)
+		turn->work.sql =
+			psprintf("SET SESSION foreign_key_checks = 0; %s; SET SESSION foreign_key_checks = 1",
+					 turn->work.sql);
+}
+
+/* Without a digest the step cannot start again, like CREATE TABLE itself. So it must be one statement, and a short one. */
+static const char *
+mark_of_new_table(const Turn *turn)
+{
+	const KlusterTableShape *place = turn->table->place;
+	uint32 shard = turn->table->shard;
+	List *referenced = NIL;
+	const char *mark;
+
+	for (int i = 0; i < place->foreign_key_count; i++)
+		referenced = lappend(referenced, kluster_table_text(place->foreign_keys[i].database,
+															place->foreign_keys[i].table));
+	mark = kluster_work_extend_creation(shard, place->database, place->table, referenced);
+	if (mark == NULL || turn->step->then != NULL ||
+		value_of(shard, psprintf("1 FROM %s LIMIT 1", kluster_table_text(place->database, place->table))) !=
+			NULL)
+		return NULL;
+	return mark;
 }
 
 static void
@@ -307,6 +365,7 @@ turns_of(const List *tables, int round)
 			continue;
 		turn = palloc(sizeof(Turn));
 		*turn = (Turn){.table = table, .step = list_nth(table->steps, round), .facts = {"0", "0", "0", "0"}};
+		turn->created = mark_of_new_table(turn);
 		turns = lappend(turns, turn);
 	}
 	return turns;

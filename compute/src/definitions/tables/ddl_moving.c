@@ -10,6 +10,7 @@
 #include "base/caught.h"
 #include "base/quote.h"
 #include "cluster/locks/table_locks.h"
+#include "definitions/log/ddl_work.h"
 #include "definitions/tables/ddl_moving.h"
 #include "definitions/log/ddl_store.h"
 
@@ -54,8 +55,8 @@ kluster_refuse_if_any_moving(const List *befores, const List *afters)
 	{
 		const KlusterTableShape *before = lfirst(cell);
 
-		/* Mirrored tables never move. */
-		if (!before->mirrored)
+		/* Mirrored tables never move, and no job knows a new one. */
+		if (!before->mirrored && !kluster_work_has_created(before->shard, before->database, before->table))
 			append_table(&condition, before->database, before->table);
 	}
 	foreach(cell, afters)
@@ -63,7 +64,9 @@ kluster_refuse_if_any_moving(const List *befores, const List *afters)
 		const KlusterTableShape *after = lfirst(cell);
 
 		for (int i = 0; i < after->foreign_key_count; i++)
-			append_table(&condition, after->foreign_keys[i].database, after->foreign_keys[i].table);
+			if (!kluster_work_has_created(after->shard, after->foreign_keys[i].database,
+										  after->foreign_keys[i].table))
+				append_table(&condition, after->foreign_keys[i].database, after->foreign_keys[i].table);
 	}
 	if (condition.len > 0 && kluster_store_find_move(psprintf("%s)", condition.data), &move))
 		refuse_for(list_length(befores) > 1

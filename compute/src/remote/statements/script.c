@@ -275,6 +275,14 @@ needs_method(const char *sql)
 	return begins_with(sql, "ALTER TABLE ") && *kluster_find_outside(sql, "ALGORITHM") == '\0';
 }
 
+/* MySQL opens and prepares the table before it refuses INSTANT, which builds no index. */
+static size_t
+first_method(const char *sql)
+{
+	return *kluster_find_outside(sql, " ADD KEY ") != '\0' ||
+		   *kluster_find_outside(sql, " ADD UNIQUE KEY ") != '\0';
+}
+
 static const char *
 choose_method(Run *run, const char *sql, size_t method)
 {
@@ -294,7 +302,7 @@ define(Run *run, const char *sql)
 {
 	run->patience = PATIENCE_MILLISECONDS;
 	run->delayed_since = 0;
-	for (size_t i = 0;; i++)
+	for (size_t i = first_method(sql);; i++)
 	{
 		const char *text = choose_method(run, sql, i);
 
@@ -364,7 +372,7 @@ run_statements(Run *run, const List *statements)
 		const char *sql = list_nth(statements, i);
 
 		if (begins_with(sql, "SELECT "))
-			i += ask(run, sql);
+			i += (run->options & KLUSTER_SCRIPT_FRESH) != 0 ? 0 : ask(run, sql);
 		else if (is_definition(sql))
 			define(run, sql);
 		else
@@ -465,6 +473,7 @@ kluster_run_script(uint32 shard, const char *script, int options)
 		run->connection = NULL;
 		if (try_statements(run, statements, is_repeatable && has_time && failovers < MOST_FAILOVERS))
 			return;
+		run->options &= ~KLUSTER_SCRIPT_FRESH;
 		/* A server that refuses at once is still the same failure. */
 		if (failed == 0 || has_passed(begun, WORK_MILLISECONDS))
 		{
@@ -512,7 +521,7 @@ go_on(Lane *lane)
 		lane->waiting = list_delete_first(lane->waiting);
 		lane->statements = split(lane->script->text, 0, &lane->is_repeatable);
 	}
-	lane->method = 0;
+	lane->method = first_method(linitial(lane->statements));
 	lane->run->patience = PATIENCE_MILLISECONDS;
 	lane->run->delayed_since = 0;
 	send_statement(lane);

@@ -21,6 +21,7 @@
 #define KLUSTER_SCRIPT_LENIENT 0x02	  /* values that do not fit are converted */
 #define KLUSTER_SCRIPT_CLEANUP 0x04	  /* undoes or completes a statement, so lock_timeout does not apply */
 #define KLUSTER_SCRIPT_WHOLE 0x08	  /* a transaction, which is sent as it is */
+#define KLUSTER_SCRIPT_FRESH 0x10	  /* it has not run before, and its questions only serve a repetition */
 
 extern void kluster_run_script(uint32 shard, const char *script, int options);
 
