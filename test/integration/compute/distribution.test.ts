@@ -295,9 +295,10 @@ test('DDL writes its intents and asks each shard once, however many partitions t
       'CREATE TABLE many (id int PRIMARY KEY, a int UNIQUE) WITH (distribute_by = id, partitions = 8)',
       [1, 0, 1, 1, 0],
     ],
-    ['ALTER TABLE many ADD b int', [1, 0, 1, 1, 4]],
+    ['ALTER TABLE many ADD b int', [1, 0, 1, 1, 0]],
     ['CREATE INDEX ON many (b)', [1, 0, 1, 1, marksOfIndex]],
     ['INSERT INTO many SELECT generate_series(1, 100); SET kluster.small_table_rows = 0', [0, 0, 0, 0, 0]],
+    ['BEGIN; ALTER TABLE many ADD c int; COMMIT', [1, 0, 1, 1, 4]],
     ['BEGIN; TRUNCATE many; RESET kluster.small_table_rows; COMMIT', [3, 1, 0, 4, 0]],
     ['DROP TABLE many', [1, 1, 0, 1, 0]],
     // A table that is new in its transaction needs no further intents, digests or marks.

@@ -35,6 +35,12 @@ alter table a add foreign key (b) references b; alter table b add foreign key (a
 create table a (x int); create table b (y int); commit
 B: select * from a, b
 
+-- case: new-tables-get-columns-and-indexes
+begin; create table a (x int); create index one on a (x)
+B: create table b (x int); create index other on b (x) -- at once
+alter table a add t text, add u int unique; create index on a (t); alter table a drop u, add u text unique; create index on a (lower(t), u); commit
+B: insert into a values (1, 'b', 'b'), (2, 'a', 'a'); select * from a order by t
+
 -- case: new-column-with-a-key-in-a-large-table
 create table p (id int primary key, name text unique); insert into p values (1, 'a'), (2, 'b')
 create table c (id int primary key); insert into c select generate_series(1, 1100)

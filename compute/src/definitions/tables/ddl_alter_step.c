@@ -12,6 +12,7 @@
 #include "base/quote.h"
 #include "constraints/violation.h"
 #include "definitions/tables/ddl_alter_step.h"
+#include "definitions/tables/ddl_track.h"
 #include "remote/connection.h"
 #include "remote/statements/metadata.h"
 #include "remote/statements/progress.h"
@@ -237,6 +238,27 @@ alter_text(const KlusterWork *work)
 	return psprintf("ALTER TABLE %s /* %s */", kluster_table_text(work->database, work->table), work->mark);
 }
 
+static bool
+is_empty(const KlusterTableSteps *table)
+{
+	return value_of(table->shard,
+					psprintf("1 FROM %s LIMIT 1",
+							 kluster_table_text(table->place->database, table->place->table))) == NULL;
+}
+
+/*
+ * Can one statement make the change and write the mark? For a new column MySQL then rebuilds the table, which costs an empty one no
+ * more than either statement alone. Other changes must not end the snapshots of others, as a rebuild and a new column do.
+ */
+static bool
+takes_mark_along(const Turn *turn)
+{
+	if (turn->step->is_only_indexes)
+		return version_of(turn->table->shard) >= 90700;
+	return turn->step->changes_row && *kluster_find_outside(turn->step->now, "ADD COLUMN ") != '\0' &&
+		   kluster_has_exclusive_lock(turn->table->place->relid) && is_empty(turn->table);
+}
+
 static void
 plan_with_undo(Turn *turn)
 {
@@ -247,14 +269,13 @@ plan_with_undo(Turn *turn)
 	char *digest = digest_text(turn->table->place);
 	char *before = psprintf("%s.%s.%s", turn->facts[0], turn->facts[1], turn->facts[2]);
 	int versions = atoi(turn->facts[lengthof(parts)]);
+	const char *count = step->changes_row ? row_versions_clause(versions + 1, work->shard) : "";
 
 	work->sql = psprintf("SELECT 1 FROM DUAL WHERE %s <> '%s'; %s %s", digest, before, alter, step->now);
-	if (step->is_only_indexes && version_of(work->shard) >= 90700)
-		work->sql = psprintf("%s, COMMENT '%s'", work->sql, work->mark);
+	if (takes_mark_along(turn))
+		work->sql = psprintf("%s, COMMENT '%s'%s", work->sql, work->mark, count);
 	else
-		work->sql =
-			psprintf("%s COMMENT '%s'%s" MARK_METHOD "; %s", alter, work->mark,
-					 step->changes_row ? row_versions_clause(versions + 1, work->shard) : "", work->sql);
+		work->sql = psprintf("%s COMMENT '%s'%s" MARK_METHOD "; %s", alter, work->mark, count, work->sql);
 	if (step->then != NULL)
 		work->sql = psprintf("%s; %s %s", work->sql, alter, step->then);
 	work->undo = psprintf("%s COMMENT '%s'%s", alter, standing,
@@ -267,18 +288,18 @@ plan_with_undo(Turn *turn)
 		work->doubts = turn->table->doubts;
 }
 
+/* A rebuild leaves no row versions to count, except that of a column that the commit drops. */
 static void
 plan_without_undo(Turn *turn)
 {
-	KlusterWork *work = &turn->work;
-	char *alter = alter_text(work);
+	bool drops_later = turn->work.put_off != NULL;
+	uint32 shard = turn->table->shard;
 
-	work->sql = psprintf("%s %s", alter, turn->step->now);
+	turn->work.sql =
+		psprintf("%s %s%s", alter_text(&turn->work), turn->step->now,
+				 drops_later ? row_versions_clause(row_versions(turn->table->place, shard) + 1, shard) : "");
 	if (turn->step->changes_row)
-		work->sql =
-			psprintf("%s COMMENT '%s'%s" MARK_METHOD "; %s", alter, work->mark,
-					 row_versions_clause(row_versions(turn->table->place, work->shard) + 1, work->shard),
-					 work->sql);
+		turn->work.sql = psprintf("%s, FORCE", turn->work.sql);
 }
 
 static void
@@ -316,11 +337,7 @@ mark_of_new_table(const Turn *turn)
 		referenced = lappend(referenced, kluster_table_text(place->foreign_keys[i].database,
 															place->foreign_keys[i].table));
 	mark = kluster_work_extend_creation(shard, place->database, place->table, referenced);
-	if (mark == NULL || turn->step->then != NULL ||
-		value_of(shard, psprintf("1 FROM %s LIMIT 1", kluster_table_text(place->database, place->table))) !=
-			NULL)
-		return NULL;
-	return mark;
+	return mark != NULL && turn->step->then == NULL && is_empty(turn->table) ? mark : NULL;
 }
 
 static void
@@ -350,6 +367,24 @@ do_turns(const List *turns)
 	PG_END_TRY();
 }
 
+/* A step that rebuilds a new table can build the indexes of the next one too. */
+static void
+join_next_step(Turn *turn, int round)
+{
+	List *steps = list_copy(turn->table->steps);
+	const KlusterShapeStep *next = round + 1 < list_length(steps) ? list_nth(steps, round + 1) : NULL;
+	KlusterShapeStep *both;
+
+	if (!turn->step->changes_row || next == NULL || !next->adds_key || !next->is_only_indexes ||
+		next->then != NULL)
+		return;
+	both = palloc(sizeof(KlusterShapeStep));
+	*both = (KlusterShapeStep){.now = psprintf("%s, %s", turn->step->now, next->now), .changes_row = true};
+	lfirst(list_nth_cell(steps, round)) = both;
+	turn->table->steps = list_delete_nth_cell(steps, round + 1);
+	turn->step = both;
+}
+
 static List *
 turns_of(const List *tables, int round)
 {
@@ -366,6 +401,8 @@ turns_of(const List *tables, int round)
 		turn = palloc(sizeof(Turn));
 		*turn = (Turn){.table = table, .step = list_nth(table->steps, round), .facts = {"0", "0", "0", "0"}};
 		turn->created = mark_of_new_table(turn);
+		if (turn->created != NULL)
+			join_next_step(turn, round);
 		turns = lappend(turns, turn);
 	}
 	return turns;

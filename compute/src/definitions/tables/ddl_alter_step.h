@@ -4,6 +4,7 @@
  * MySQL rebuilds a table if one statement changes its comment together with columns or keys. So the mark (ddl_work.h) is
  * written by a statement of its own, before the change. The mark then does not show whether the change was made; a digest of
  * the table's definition does. MySQL 9.7 needs no rebuild for a comment with indexes, so there one statement does both.
+ * So it does for a new column of an empty table.
  *
  * An empty table that every rollback of the step drops needs none of this (kluster_work_extend_creation()).
  */

@@ -98,7 +98,7 @@ async function rebuild(context: Context, cluster: number, table: TablePlace): Pr
     // Earlier versions have sized the shards for one connection of each session.
     await raiseConnectionLimits(context, clusterId(cluster), false);
     await addStamps(session, table);
-    await context.note(`${name} has got the stamps for row locks`);
+    await context.note(`${name} has got the stamps and indexes for row locks`);
   });
 }
 
