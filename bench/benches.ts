@@ -31,6 +31,7 @@ export const benches: Readonly<Record<string, Bench>> = {
   sequences: async (options) => (await import('./sequences.ts')).benchSequences(options),
   sessions: async (options) => (await import('./sessions.ts')).benchSessions(options),
   scale: async (options) => (await import('./scale.ts')).benchScale(options),
+  schema: async (options) => (await import('./schema.ts')).benchSchema(options),
   shards: async (options) => (await import('./shards.ts')).benchShards(options),
   standby: async (options) => (await import('./standby.ts')).benchStandby(options),
   statements: async (options) => (await import('./statements.ts')).benchStatements(options),

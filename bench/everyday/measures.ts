@@ -125,7 +125,7 @@ const lookupsOf = (n: number): readonly string[] => [
 ];
 
 /** The highest private memory of the session's process while `work` runs, in MiB. */
-async function highestMemory(session: Client, work: () => Promise<void>): Promise<number> {
+export async function highestMemory(session: Client, work: () => Promise<void>): Promise<number> {
   const { rows } = await session.query<{ pid: number }>('SELECT pg_backend_pid() AS pid');
   const hasEnded = work().then(() => true);
   let highest = 0;

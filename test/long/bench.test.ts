@@ -161,6 +161,15 @@ describe('npm run bench', { timeout: longestBenchMs }, () => {
     });
   });
 
+  it('schema: builds indexes and creates tables beside PostgreSQL', async () => {
+    expect(await benchFigures('schema')).toMatchObject({
+      figures: {
+        'their size, MiB: ratio': positive,
+        'memory: ten times the rows ÷ before, MiB: ratio': positive,
+      },
+    });
+  });
+
   it('tenants: runs an application on distributed tables with every default', async () => {
     expect(await benchFigures('tenants')).toMatchObject({
       figures: {

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { Client } from 'pg';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { textOf } from '../../src/base/engines/sql.ts';
 import { CatalogProbe, eventually } from '../support/catalog/catalog-probe.ts';
 import { RewritingCluster } from '../support/clusters/rewriting-cluster.ts';
 import { kluster } from '../support/command-line.ts';
@@ -48,7 +49,7 @@ afterAll(async () => {
 });
 
 const indexes = (table: string): string => `CREATE INDEX ON ${table} (md5(code));
-  CREATE INDEX ON ${table} USING gin ((ARRAY[code, 'all']))`;
+  CREATE INDEX ON ${table} USING gin ((ARRAY[code, 'all'])); CREATE INDEX ON ${table} (code DESC, id)`;
 
 /** The most rows that the shards read for a lookup through one of `indexes`. */
 async function rowsOfLookup(table: string): Promise<number> {
@@ -102,7 +103,7 @@ test('indexes of an earlier version begin to work when the last compute node has
     (await askDoctor(installation.client)).notices
       ?.map(({ what }) => what)
       .filter((what) => what !== 'machine_stops_shard'),
-  ).toEqual(['index_earlier', 'index_earlier']);
+  ).toEqual(['index_earlier', 'index_earlier', 'index_earlier']);
   await job('control_instance', { ...node, control: 'start' });
   await eventually(async () => {
     const { jobs } = await installation.client.jobs({ job_type: 'rebuild_indexes' });
@@ -175,9 +176,53 @@ test('they work after a move of files, a move of rows, and a move back', async (
   await expectWorking('small');
 });
 
+test('a long build lets others write, and sends the replicas no statement that reads all rows', async () => {
+  await cluster.create('tall');
+  const builder = await cluster.session();
+  await builder.query('SET kluster.long_build_rows = 2000');
+  await cluster.whileWriting('tall', async () => {
+    for (const statement of [
+      'CREATE INDEX ON tall (n)',
+      'CREATE INDEX CONCURRENTLY ON tall (code)',
+      'ALTER TABLE tall ADD UNIQUE (n, id)',
+    ])
+      await builder.query(statement);
+  });
+  const id = await shardOf('tall');
+  const { primary } =
+    (await probe.cluster(cluster.id)).shards.find((one) => one.id === id) ?? expect.fail('no shard');
+  const logged = await probe.onStorage(primary, async (mysql) => {
+    const events = [];
+    for (const log of await mysql.query('SHOW BINARY LOGS'))
+      events.push(await mysql.query(`SHOW BINLOG EVENTS IN '${textOf(log, 'Log_name')}'`));
+    return events.flat().map((event) => textOf(event, 'Info'));
+  });
+  expect(logged.filter((text) => /CREATE TABLE .*kluster_copy.*tall_n_idx/u.test(text))).toHaveLength(3);
+  expect(logged.filter((text) => /ALTER TABLE .*ADD .*KEY `tall_/u.test(text))).toEqual([]);
+  await expectRightEntries(session);
+});
+
+test('a build goes on when the primary is lost while its rows are filled', async () => {
+  await cluster.create('filled');
+  await (
+    await cluster.session()
+  ).query(`CREATE FUNCTION gated(id int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS
+    'BEGIN RETURN id + public.gate(id - 1000); END'`);
+  const held = await cluster.hold('CREATE INDEX ON filled (gated(id))');
+  const id = await shardOf('filled');
+  const { shards } = await installation.client.cluster(String(cluster.id));
+  const { nodes } = shards.find((one) => one.shard_id === id) ?? expect.fail('no shard');
+  process.kill(nodes.find(({ role }) => role === 'source')?.pid ?? expect.fail('no primary'), 'SIGKILL');
+  await held.open();
+  expect(await held.outcome).toBeNull();
+  await expectHealthy(installation.client, 120_000, isIdle);
+  await expectRightEntries(session);
+});
+
 test('they work on a new shard, in a backup, and in a table that is restored under another name', async () => {
   await session.query('CREATE TABLE everywhere (id int PRIMARY KEY, code text) WITH (shard = all)');
   await session.query(`${indexes('everywhere')}; INSERT INTO everywhere SELECT * FROM small`);
+  await session.query('CREATE INDEX ON everywhere (code)');
   await job('add_shards', { shards: '1', nodes: '3' });
   await expectWorking('everywhere');
   await job('manual_backup_cluster');

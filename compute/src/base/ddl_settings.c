@@ -19,7 +19,7 @@ int kluster_partitions = 16;
 int kluster_test_key = KLUSTER_NO_TEST_KEY;
 bool kluster_allow_moves = true;
 int kluster_small_table_rows = 1000;
-int kluster_long_build_rows = 1000000;
+int kluster_long_build_rows = 500000;
 bool kluster_online_rewrites = true;
 bool kluster_online_rewrites_only = false;
 char *kluster_write_pass = NULL;
@@ -94,7 +94,7 @@ kluster_define_ddl_settings(void)
 	DefineCustomIntVariable(
 		"kluster.long_build_rows",
 		"Rows from which an index is built in small transactions, so that no failover waits for it.",
-		"-1 lets a shard build every index with one statement.", &kluster_long_build_rows, 1000000, -1,
+		"-1 lets a shard build every index with one statement.", &kluster_long_build_rows, 500000, -1,
 		PG_INT32_MAX, PGC_USERSET, 0, NULL, NULL, NULL);
 	DefineCustomIntVariable(
 		"kluster.small_table_rows",

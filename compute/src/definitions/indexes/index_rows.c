@@ -29,6 +29,9 @@
 /* MySQL tries the branches of a CASE one after the other, so rows are looked up in two levels. */
 #define ROWS_IN_GROUP 32
 
+/* An overflow as an assertion: a row that no branch takes must not silently lose its entry. */
+#define END_OF_CASE " ELSE EXP(1000) END"
+
 KlusterIndexRows *
 kluster_begin_index_rows(KlusterTableShape *shape, const List *columns)
 {
@@ -189,9 +192,9 @@ append_choice(StringInfo sql, const KlusterIndexRows *rows, int position, const 
 		for (int i = first; i < end; i++)
 			appendStringInfo(sql, " WHEN (%s) = %s THEN %s", key, (char *) list_nth(keys, i),
 							 ((const KlusterIndexRow *) list_nth(computed, i))->entries[position]);
-		appendStringInfoString(sql, " END");
+		appendStringInfoString(sql, END_OF_CASE);
 	}
-	appendStringInfoString(sql, " END");
+	appendStringInfoString(sql, END_OF_CASE);
 }
 
 /* A join with a list of values would read each row twice, and compute the multi-valued indexes of the table each time. */

@@ -39,10 +39,14 @@
 #include "table/keys/earlier_key.h"
 #include "table/keys/key_form.h"
 #include "table/keys/key_formula.h"
+#include "table/keys/key_size.h"
 #include "table/keys/shape_key.h"
 #include "table/options.h"
 
 #define HASH_DECISION "hash indexes"
+
+/* Of one table. An UPDATE writes each three times into its undo record, which must fit into a page. */
+#define MOST_VIRTUAL_KEYS 6
 
 /* A longer varchar, or text in its place, changes no value. */
 static Node *
@@ -162,20 +166,24 @@ last_terms_name(Relation table, const char *name)
 	return psprintf("%.*st%011llx_%s", stem, name, (unsigned long long) number, name + stem);
 }
 
-/* No constraint may depend on a key that can be lost. */
+/* No constraint may depend on a key that can be lost. The native index must have all its columns, so that none of them gets a layer. */
 static bool
 could_be_virtual(Relation table, Relation index, const KlusterIndexColumn *column)
 {
 	return column->kind == KLUSTER_SORT_KEY && *column->version == '\0' && !index->rd_index->indisunique &&
 		   !index->rd_index->indisexclusion && kluster_has_index_at_shard(index) &&
+		   column->definition->count <= KLUSTER_KEY_PARTS &&
 		   kluster_key_formula(kluster_read_columns(table), column->definition) != NULL;
 }
 
 /* A small table gains nothing that would be worth the limits of a virtual column. */
 static bool
-gains_by_virtual_key(const KlusterTableShape *before)
+gains_by_virtual_key(Relation table, Relation index, const KlusterTableShape *before)
 {
-	return before != NULL && kluster_is_large(before) && !kluster_store_has_nodes_before(9);
+	List *others = kluster_other_index_columns(kluster_index_columns(table), kluster_index_columns_of(index));
+
+	return before != NULL && list_length(kluster_virtual_keys(others)) < MOST_VIRTUAL_KEYS &&
+		   kluster_is_large(before) && !kluster_store_has_nodes_before(9);
 }
 
 static List *
@@ -206,7 +214,7 @@ new_columns(Relation index)
 		}
 		else if (column->kind == KLUSTER_TERMS)
 			column->name = last_terms_name(table, column->name);
-		else if (can_be_virtual && gains_by_virtual_key(before))
+		else if (can_be_virtual && gains_by_virtual_key(table, index, before))
 			column->version = KLUSTER_VIRTUAL_VERSION;
 		columns = lappend(columns, column);
 	}
@@ -311,8 +319,9 @@ kluster_note_renamed_column(Oid relid, const char *name)
 			NOTICE,
 			(errmsg("an index on column \"%s\" does not serve ORDER BY until it is rebuilt", name),
 			 errdetail("MySQL cannot rename a column from which it computes a sort key."),
-			 errhint("The manager rebuilds it in the background. REINDEX TABLE CONCURRENTLY %s does it now.",
-					 kluster_quoted_name(relid))));
+			 errhint(
+				 "The manager rebuilds it in the background, with a copy of the table. REINDEX TABLE CONCURRENTLY %s does it now.",
+				 kluster_quoted_name(relid))));
 }
 
 bool

@@ -37,6 +37,9 @@ typedef struct KlusterDefining
 	/* May the outermost statement be executed online (rewrite_online.h), so that it has no locks at first? */
 	bool claims_late;
 
+	/* Is it a CREATE INDEX that has got its CONCURRENTLY from kluster_must_build_online()? */
+	bool is_long_build;
+
 	/* The statement whose parts kluster_execute_part() executes. */
 	const KlusterCall *current;
 } KlusterDefining;

@@ -227,7 +227,8 @@ define_index(const KlusterCall *call, IndexStmt *statement)
 		kluster_pass_on(call);
 		return;
 	}
-	if (statement->concurrent && !kluster_replaying())
+	/* This also commits at once, which a pipeline does not expect of a plain CREATE INDEX. */
+	if (statement->concurrent && !kluster_replaying() && !kluster_defining.is_long_build)
 		PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "CREATE INDEX CONCURRENTLY");
 	require_unused(relid, "CREATE INDEX");
 	if (is_own(relid))

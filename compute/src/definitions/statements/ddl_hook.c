@@ -145,7 +145,7 @@ make_long_build_concurrent(const KlusterCall *call, IndexStmt *statement)
 	if (!OidIsValid(relid))
 		return;
 	if (kluster_must_build_online(relid, statement, call->context == PROCESS_UTILITY_TOPLEVEL))
-		statement->concurrent = true;
+		statement->concurrent = kluster_defining.is_long_build = true;
 	UnlockRelationOid(relid, AccessShareLock);
 }
 
@@ -173,6 +173,7 @@ define_and_log(const KlusterCall *call)
 		Node *statement = call->planned->utilityStmt;
 
 		kluster_defining.created_at = 0;
+		kluster_defining.is_long_build = false;
 		kluster_defining.claims_late = log && may_go_online(call);
 		computes_rows = log && computes_here_only(statement);
 	}

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "base/ddl_settings.h"
+#include "definitions/tables/ddl_swap.h"
 #include "definitions/tables/long_build.h"
 #include "definitions/tables/table_size.h"
 #include "remote/connection.h"
@@ -33,6 +34,6 @@ kluster_is_long_build(const KlusterTableShape *place, int entries)
 		return false;
 	foreach(cell, kluster_shards_of(place))
 		if (is_followed((uint32) lfirst_int(cell)))
-			return true;
+			return !kluster_has_shard_triggers(place);
 	return false;
 }

@@ -11,7 +11,7 @@
 
 #include "table/table_shape.h"
 
-/* `entries`: those of the index for one row. */
+/* `entries`: those of the index for one row. False for a table with triggers in MySQL, which can be neither copied nor filled. */
 extern bool kluster_is_long_build(const KlusterTableShape *place, int entries);
 
 #endif

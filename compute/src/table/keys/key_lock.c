@@ -6,6 +6,7 @@
 #include <limits.h>
 
 #include "base/quote.h"
+#include "index/virtual_key.h"
 #include "table/keys/key_lock.h"
 #include "table/keys/key_size.h"
 #include "table/shape_text.h"
@@ -65,6 +66,8 @@ has_room_for_columns(const KlusterTableShape *shape)
 	}
 	foreach(cell, shape->index_columns)
 		count_column(&size, kluster_index_column_type(((const KlusterIndexColumn *) lfirst(cell))->kind));
+	foreach(cell, kluster_virtual_keys(shape->index_columns))
+		count_column(&size, "tinyint");
 	return size.columns <= MOST_COLUMNS && size.in_row <= ROW_BYTES && size.in_page <= PAGE_BYTES;
 }
 

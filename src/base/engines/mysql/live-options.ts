@@ -6,6 +6,8 @@ export const liveOptions: Readonly<Record<string, string>> = {
   // An online ALTER TABLE fails if others write more meanwhile; the default is 128 MiB. The file grows only as needed.
   // There is still a limit, so that a build ends that cannot catch up with the writers.
   innodb_online_alter_log_max_size: String(2 ** 36),
+  // For each running build of an index. With the default of 1 MiB, merging its sorted runs takes a third of the time.
+  innodb_ddl_buffer_size: String(2 ** 24),
 };
 
 /** Does what a restart would do, so the values of `set_variable` stay. */

@@ -151,9 +151,10 @@ async function connect(
   throw failure;
 }
 
-/** A body of a function can use what is created later. The server ends a statement whose client is gone. */
+/** A body of a function can use what is created later. The server ends a statement whose client is gone. A table is not copied again for each of its indexes. */
 const settings =
-  "SET check_function_bodies = off; SET xmloption = content; SET client_connection_check_interval = '2s'";
+  "SET check_function_bodies = off; SET xmloption = content; SET client_connection_check_interval = '2s'; " +
+  "SELECT set_config(name, '-1', false) FROM pg_settings WHERE name = 'kluster.long_build_rows'";
 
 export async function withTarget<T>(
   target: Target,
