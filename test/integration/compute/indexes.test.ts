@@ -150,6 +150,8 @@ test('a build updates only the rows that the shard cannot index itself, and neve
     });
   await rowsAt(node, 1, `INSERT INTO ${stored} (id, login) VALUES (5000, 'Login100')`);
   await expectLookup(one, "login = 'login100' AND id % 100 = 0", [100, 5000]);
+  // The repair must not find what the change of the type has left in the memory of the session.
+  await one.query('ALTER TABLE item ALTER email TYPE varchar(60)');
   await one.query('REINDEX TABLE item');
   expect(await differences()).toEqual([]);
 });

@@ -77,15 +77,30 @@ kluster_track_forget(void)
 	acting = NIL;
 }
 
+/* Functions outside of DDL look at these lists too. After an error, the memory may be freed only during a later statement. */
+static void
+forget_with_memory(void *freed)
+{
+	if (freed != context)
+		return;
+	kluster_track_forget();
+	context = NULL;
+}
+
 void
 kluster_track_begin(void)
 {
+	MemoryContextCallback *callback;
+
 	if (depth++ > 0)
 		return;
 	kluster_track_forget();
 	seed = pg_prng_uint64(&pg_global_prng_state);
 	/* Not below the transaction, because CREATE INDEX CONCURRENTLY has several. */
 	context = AllocSetContextCreate(CurrentMemoryContext, "kluster statement", ALLOCSET_SMALL_SIZES);
+	callback = MemoryContextAlloc(context, sizeof(MemoryContextCallback));
+	*callback = (MemoryContextCallback){.func = forget_with_memory, .arg = context};
+	MemoryContextRegisterResetCallback(context, callback);
 }
 
 static bool
@@ -398,9 +413,7 @@ kluster_track_end(bool failed)
 		run_checks();
 		kluster_progress_end_statement();
 	}
-	tracked = acting = NIL;
 	MemoryContextDelete(context);
-	context = NULL;
 }
 
 /* PostgreSQL reports the drop of an index or a constraint before it takes this lock. */
