@@ -16,6 +16,7 @@ import {
   withParameters,
   type Scan,
 } from '../../support/sql/index-scans.ts';
+import { testSparedWork } from '../../support/sql/spared-work.ts';
 
 /** Where PostgreSQL reads a few rows through an index, the shards do so too, and the answers are the same. */
 
@@ -161,65 +162,6 @@ describe('with statistics', () => {
     await other.query('SELECT 1 FROM item WHERE id IN (2, 3999) FOR UPDATE NOWAIT; ROLLBACK');
   });
 
-  test('regular expressions with alternatives miss no row', async () => {
-    const parts = ['a1', '[0-3]', '4?', '(ab|ba|0)', '(c4c|d.)'];
-    const patterns = parts.flatMap((one) =>
-      parts.flatMap((two) => [`c${one}${two}e`, `^${one}${two}|c81${two}`]),
-    );
-    for (const pattern of patterns) {
-      const query = `SELECT count(*), sum(id) FROM item WHERE name ~ '${pattern}'`;
-      expect(await rowsOf(sharded, query), pattern).toEqual(await rowsOf(plain, query));
-    }
-  });
-
-  test('a count through an index column fetches only the rows that are not computed', async () => {
-    const count = "SELECT count(*)::int FROM item WHERE attrs->>'sku' >= 'S2' AND attrs->>'sku' < 'S3'";
-    const sent = async (): Promise<number> => {
-      const status = "SELECT (kluster.query_on_shard(1, 'SHOW SESSION STATUS LIKE ''Bytes_sent'''))[2]";
-      return Number((await rowsOf(sharded, status))[0]?.[0]);
-    };
-    await begin('SELECT', 'DELETE FROM item WHERE id < 0');
-    await rowsAt(
-      node,
-      1,
-      `INSERT INTO \`postgres_$$_public\`.item (id, grp, email, created, attrs)
-      VALUES (-1, 0, '', NOW(), '{"sku": "S2"}'), (-2, 0, '', NOW(), '{"sku": "S3"}'), (-3, 0, '', NOW(), NULL)`,
-    );
-    const before = await sent();
-    expect(await rowsOf(sharded, count)).toEqual([[1112]]);
-    expect((await sent()) - before).toBeLessThan(1112 * 15);
-    const work = await shardWork(sharded, () => sharded.query(count), [1]);
-    expect(work.statements).toBe(1);
-    expect(work.rowsRead).toBeLessThan(1150);
-  });
-
-  test.for(['item', 'parted.item'])(
-    'a change reads only the columns that it needs of the joined %s',
-    async (table) => {
-      const change = `EXPLAIN DELETE FROM item i USING ${table} j WHERE j.id = i.grp AND j.flag`;
-      expect((await rowsOf(sharded, change)).join()).not.toContain('`essay`');
-      expect((await rowsOf(sharded, `${change} RETURNING j`)).join()).toContain('`essay`');
-    },
-  );
-
-  test('a change by key makes no attempt at a lock that its transaction has', async () => {
-    const work = (statements: string) =>
-      shardWork(
-        sharded,
-        () => sharded.query(`BEGIN; UPDATE item SET flag = true WHERE id = 1; ${statements}; ROLLBACK`),
-        [1],
-      );
-    const added = async (first: string, change: string): Promise<number> =>
-      (await work(`${first}; ${change}`)).rowsRead - (await work(first)).rowsRead;
-    const lock = 'SELECT FROM item WHERE id IN (5, 6) FOR';
-    const [update, remove] = ['UPDATE item SET flag = true WHERE id = 5', 'DELETE FROM item WHERE id = 5'];
-    expect(await added(`${lock} NO KEY UPDATE`, update)).toBe(1);
-    expect(await added(`${lock} UPDATE`, remove)).toBe(1);
-    expect(await added(`${lock} NO KEY UPDATE`, remove)).toBeGreaterThan(1);
-    expect(await added(`SAVEPOINT s; ${lock} UPDATE; ROLLBACK TO s`, update)).toBeGreaterThan(1);
-    expect(await added(`ROLLBACK; BEGIN; ${lock} UPDATE; COMMIT; BEGIN`, update)).toBeGreaterThan(1);
-  });
-
   test('a locked row that has changed meanwhile is checked again', async () => {
     const other = await node.session();
     await other.query('BEGIN; UPDATE item SET price = 77 WHERE id = 701');
@@ -358,6 +300,14 @@ describe('with statistics', () => {
     );
     expect(plan.join()).not.toContain('Foreign Scan');
   });
+});
+
+describe('work that is spared', () => {
+  beforeAll(async () => {
+    await sharded.query('ANALYZE item');
+  });
+
+  testSparedWork(() => ({ node, sharded, plain }), { rowsOf, begin });
 });
 
 describe('a scan in portions', () => {

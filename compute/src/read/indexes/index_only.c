@@ -15,11 +15,11 @@
 #include "utils/array.h"
 #include "utils/lsyscache.h"
 
+#include "base/quote.h"
 #include "index/codec/codec.h"
 #include "read/indexes/index_only.h"
 #include "read/indexes/route_text.h"
 #include "read/indexes/search.h"
-#include "read/locking/locker.h"
 #include "read/snapshot_rows.h"
 #include "table/keys/overflow.h"
 
@@ -175,18 +175,27 @@ are_strict(const List *conditions)
 }
 
 static char *
-fetch_text(const KlusterRowLocker *table, const Var *column)
+fetch_text(Oid relid, const Var *column)
 {
+	const Bitmapset *keys = kluster_key_columns(relid);
+	List *names = bms_is_empty(keys) ? list_make1(kluster_identifier(kluster_table(relid)->row_column)) : NIL;
 	StringInfoData out;
 	const ListCell *cell;
 
+	for (int key = -1; (key = bms_next_member(keys, key)) >= 0;)
+		names = lappend(names, kluster_identifier(kluster_column_name(relid, (AttrNumber) key)));
 	initStringInfo(&out);
 	appendStringInfoString(&out, "(SELECT ");
-	kluster_append_whole_column(&out, table->relid, column->varattno, "k");
-	appendStringInfo(&out, " FROM %s AS k", table->name);
-	foreach(cell, table->keys)
-		appendStringInfo(&out, " %s k.%s = %s.%s", foreach_current_index(cell) == 0 ? "WHERE" : "AND",
-						 (char *) lfirst(cell), table->alias, (char *) lfirst(cell));
+	kluster_append_whole_column(&out, relid, column->varattno, "k");
+	appendStringInfoString(&out, " FROM ");
+	kluster_append_table(&out, kluster_table(relid));
+	foreach(cell, names)
+	{
+		appendStringInfo(&out, " %s k.%s = ", foreach_current_index(cell) == 0 ? "AS k WHERE" : "AND",
+						 (char *) lfirst(cell));
+		kluster_append_alias(&out, column->varno);
+		appendStringInfo(&out, ".%s", (char *) lfirst(cell));
+	}
 	appendStringInfoChar(&out, ')');
 	return out.data;
 }
@@ -212,20 +221,15 @@ kluster_deparse_index_only(KlusterDeparse *deparse, KlusterSelect *select, const
 								? deciding_use(select->from, route, *local)
 								: NULL;
 	List *spared = use == NULL ? NIL : spared_columns(select, *local);
-	const KlusterRowLocker *table;
 	const char *is_complete;
-	StringInfo alias;
 	const ListCell *cell;
 
 	if (spared == NIL || !are_strict(*local) || !kluster_has_row_keys(relid))
 		return false;
-	alias = makeStringInfo();
-	kluster_append_alias(alias, select->from->relid);
-	table = kluster_row_locker(relid, alias->data, LCS_NONE);
 	is_complete = psprintf("LENGTH(%s) < %d", kluster_searched_column(use->index), KLUSTER_ORDERED_BYTES);
 	foreach(cell, spared)
 	{
-		const char *field = psprintf("IF(%s, NULL, %s)", is_complete, fetch_text(table, lfirst(cell)));
+		const char *field = psprintf("IF(%s, NULL, %s)", is_complete, fetch_text(relid, lfirst(cell)));
 
 		select->last_field =
 			select->last_field == NULL ? field : psprintf("%s, %s", select->last_field, field);
@@ -233,7 +237,7 @@ kluster_deparse_index_only(KlusterDeparse *deparse, KlusterSelect *select, const
 	select->targets = list_difference_ptr(select->targets, spared);
 	kluster_deparse_route(deparse, select, route);
 	appendStringInfo(&deparse->out->sql, " AND (%s OR %s IS NOT NULL)", is_complete,
-					 fetch_text(table, linitial(spared)));
+					 fetch_text(relid, linitial(spared)));
 	/* An empty list is written as one field. Scans ignore that of this column. */
 	if (select->targets == NIL)
 		select->targets =
