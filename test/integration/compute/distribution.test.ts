@@ -303,8 +303,7 @@ test('DDL writes its intents and asks each shard once, however many partitions t
     ['DROP TABLE many', [1, 1, 0, 1, 0]],
     // A table that is new in its transaction needs no further intents, digests or marks.
     [
-      `CREATE TABLE many (id int, a int) WITH (shard = 1); ALTER TABLE many ADD PRIMARY KEY (id);
-        ALTER TABLE many ADD FOREIGN KEY (a) REFERENCES many; CREATE INDEX many_a ON many (a)`,
+      `CREATE TABLE many (id int, a int) WITH (shard = 1); ALTER TABLE many ADD PRIMARY KEY (id); ALTER TABLE many ADD FOREIGN KEY (a) REFERENCES many; CREATE INDEX many_a ON many (a)`,
       [1, 0, 1, 6, 0],
     ],
     ['CREATE INDEX ON many (a, id)', [1, 0, 1, 1, marksOfIndex / 4]],

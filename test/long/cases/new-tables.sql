@@ -38,7 +38,8 @@ B: select * from a, b
 -- case: new-tables-get-columns-and-indexes
 begin; create table a (x int); create index one on a (x)
 B: create table b (x int); create index other on b (x) -- at once
-alter table a add t text, add u int unique; create index on a (t); alter table a drop u, add u text unique; create index on a (lower(t), u); commit
+alter table a add t text, add u int unique; create index on a (t); alter table a drop u, add u text unique; create index on a (lower(t), u)
+create index on a using gin (to_tsvector('simple', t)); alter table a add n numeric unique; create unique index on a (lower(u)) where x > 0; commit
 B: insert into a values (1, 'b', 'b'), (2, 'a', 'a'); select * from a order by t
 
 -- case: new-column-with-a-key-in-a-large-table

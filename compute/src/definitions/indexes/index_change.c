@@ -150,9 +150,9 @@ column_step(const List *columns, bool has_rows)
 
 /* Digests, so that a duplicate is refused while its values are at hand. Terms, if their build would be a long statement. */
 static List *
-indexed_while_empty(const KlusterTableShape *shape, const List *columns, bool has_rows)
+indexed_while_empty(const KlusterTableShape *shape, const List *columns)
 {
-	List *terms = has_rows ? of_kind(columns, KLUSTER_TERMS) : NIL;
+	List *terms = of_kind(columns, KLUSTER_TERMS);
 
 	return list_concat(of_kind(columns, KLUSTER_DIGEST),
 					   terms != NIL && kluster_is_long_build(shape, TERMS_OF_ROW) ? terms : NIL);
@@ -181,7 +181,7 @@ add_columns(const List *shapes, const List *added)
 			kluster_refuse_shard_triggers(lfirst(shape));
 			filled = lappend(filled, lfirst(shape));
 		}
-		early = indexed_while_empty(lfirst(shape), lfirst(columns), has_rows);
+		early = has_rows ? indexed_while_empty(lfirst(shape), lfirst(columns)) : lfirst(columns);
 		first = add_steps(first, lfirst(shape),
 						  lcons(column_step(lfirst(columns), has_rows), index_steps(early)));
 		last = add_steps(last, lfirst(shape), index_steps(list_difference_ptr(lfirst(columns), early)));

@@ -375,8 +375,7 @@ join_next_step(Turn *turn, int round)
 	const KlusterShapeStep *next = round + 1 < list_length(steps) ? list_nth(steps, round + 1) : NULL;
 	KlusterShapeStep *both;
 
-	if (!turn->step->changes_row || next == NULL || !next->adds_key || !next->is_only_indexes ||
-		next->then != NULL)
+	if (!turn->step->changes_row || next == NULL || !next->adds_key || next->then != NULL)
 		return;
 	both = palloc(sizeof(KlusterShapeStep));
 	*both = (KlusterShapeStep){.now = psprintf("%s, %s", turn->step->now, next->now), .changes_row = true};
