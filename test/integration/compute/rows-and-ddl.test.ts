@@ -175,9 +175,13 @@ test('a transaction that loses its shard while the rows are saved cannot go on',
   await sql.query(
     'CREATE TABLE fee (id int PRIMARY KEY, amount int) WITH (shard = 1); INSERT INTO fee VALUES (1, 10)',
   );
-  await sql.query("SET kluster.fault_point = 'rows_saved:pause'");
+  const messages: unknown[] = [];
+  sql.on('notice', ({ message }) => messages.push(message));
+  await sql.query("SET kluster.fault_point = 'rows_saved:pause'; SET client_min_messages = log");
   const failed = expect(sql.query(migration)).rejects.toMatchObject({ code: '08006' });
-  await expect.poll(async () => (await undoTables()).length, { timeout: 30_000 }).toBe(2);
+  // Until then, the session that saves the rows has a transaction too.
+  await expect.poll(() => messages, { timeout: 30_000 }).toContain('paused at rows_saved');
+  expect(await undoTables()).toHaveLength(2);
   const branches =
     'SELECT trx_mysql_thread_id AS id FROM information_schema.INNODB_TRX WHERE trx_rows_modified > 0';
   for (const { id } of await rowsAt(pair.node, 1, branches)) await rowsAt(pair.node, 1, `KILL ${String(id)}`);

@@ -297,3 +297,22 @@ create index on t using gin (c)
 update t set a = a || 999 where id = 20
 select id from t where a @> array[200]
 K: do $$ begin assert not exists (select from kluster.check_indexes('t') where missing + wrong > 0); end $$
+
+-- case: types-changed-within-a-view
+create table t (id int primary key, a varchar(10), b varchar(10)); insert into t values (1, 'a', 'b')
+create function f() returns int language plpgsql as $$ begin alter table public.t alter a type varchar(20); alter table public.t alter b type varchar(20); return 1; end $$
+create materialized view v as select f()
+B: update t set b = repeat('x', 20) returning *
+
+-- case: failed-change-within-a-view
+create table p (id int primary key); create table c (id int primary key, p int references p, x int); insert into c values (1, null, 1), (2, null, 1)
+create function g() returns int language plpgsql as $$ begin begin alter table public.c add unique (x); exception when unique_violation then null; end; return 1; end $$
+create materialized view w as select g()
+B: insert into c values (3, null, 1)
+
+-- case: function-of-an-index-runs-ddl
+create table p (id int); create table c (x int); insert into c values (1)
+create function d() returns void language plpgsql as $$ begin comment on table public.p is 'x'; end $$
+create function i(int) returns int immutable language plpgsql as $$ begin perform public.d(); return $1; end $$
+K: do $$ begin create index on c (i(x)); assert false; exception when feature_not_supported then null; end $$
+create index on c (x)

@@ -50,7 +50,22 @@ update c set p = 1, name = 'b' where id < 3; create index on c (p); commit
 B: update c set name = 'z' where id = 5
 B: update p set name = 'c' where id = 2; select name from c where id = 1
 B: delete from p where id = 1; select count(*) from c
-alter table c add q int default 7 references p, alter q drop default
+alter table c add q int default 7 references p, alter q set default null
 alter table c add q int generated always as (id) stored references p
 alter table c add q int references p; drop index c_p_idx; alter table c alter q type bigint
 B: select conname, convalidated from pg_constraint where conrelid = 'c'::regclass
+
+-- case: same-index-name-on-two-nodes
+create table c (id int primary key); insert into c values (1), (2), (3)
+begin; create table a (x int); create index i on a (x)
+B: create index if not exists i on c (id)
+commit
+select tablename from pg_indexes where indexname = 'i'
+B: select * from a
+
+-- case: same-index-name-second-is-new
+create table c (id int primary key); insert into c values (1), (2), (3)
+begin; create index i on c (id)
+B: create table a (x int); create index i on a (x)
+commit
+select tablename from pg_indexes where indexname = 'i'

@@ -245,8 +245,7 @@ claim_index(Claim *claim, const IndexStmt *statement)
 
 	claim_own(claim, &name, statement->concurrent ? ShareUpdateExclusiveLock : ShareLock,
 			  get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE);
-	/* The indexes of a new table are like those that CREATE TABLE makes: of two equal names, one gives an error in any case. */
-	if (statement->idxname != NULL && kluster_relation_lock(relid, NoLock) != NULL)
+	if (OidIsValid(relid) && statement->idxname != NULL)
 		claim_new_name(claim, kluster_relation_name_lock(get_rel_namespace(relid), statement->idxname));
 }
 

@@ -52,6 +52,7 @@
 #include "definitions/statements/remote_rights.h"
 #include "definitions/statements/row_statement.h"
 #include "definitions/tables/ddl_move.h"
+#include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/views/view_rows.h"
 #include "definitions/write_gate/write_gate.h"
@@ -95,6 +96,10 @@ computes_here_only(Node *statement)
 static void
 check_nesting(const KlusterCall *call)
 {
+	if (kluster_track_is_ending())
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("a function cannot run DDL while an index is built with it"),
+						errhint("Run the DDL in a statement of its own.")));
 	if (kluster_defining.depth > 0 && call->context == PROCESS_UTILITY_QUERY && computes_rows)
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -157,6 +162,19 @@ is_run_by_view(const KlusterCall *call)
 		   kluster_fills_view(kluster_defining.current->planned->utilityStmt);
 }
 
+static void
+end_definition(const KlusterCall *outer, bool failed)
+{
+	const KlusterCall *call = kluster_defining.current;
+
+	kluster_defining.depth--;
+	kluster_defining.current = outer;
+	kluster_track_end(failed);
+	/* They are in the memory of this statement, also if a function or a script runs it within another one. */
+	if (call->context == PROCESS_UTILITY_QUERY && IsA(call->planned->utilityStmt, AlterTableStmt))
+		kluster_forget_retypings();
+}
+
 /* Executes the statement; the outermost one takes its locks in the cluster before and is logged afterwards. */
 static void
 define_and_log(const KlusterCall *call)
@@ -215,17 +233,13 @@ define_and_log(const KlusterCall *call)
 	}
 	PG_CATCH();
 	{
-		kluster_defining.depth--;
-		kluster_defining.current = outer;
-		kluster_track_end(true);
+		end_definition(outer, true);
 		if (outermost)
 			kluster_forget_dependents();
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
-	kluster_defining.depth--;
-	kluster_defining.current = outer;
-	kluster_track_end(false);
+	end_definition(outer, false);
 	if (log && entry.source != NULL)
 		log_entry(&entry, written, call->source);
 }

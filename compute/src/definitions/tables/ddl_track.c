@@ -60,6 +60,7 @@ typedef struct Check
 void (*kluster_settle_index_columns)(const List *befores, const List *afters);
 
 static int depth = 0;
+static bool is_ending = false;
 static uint64 seed = 0;
 static List *tracked = NIL;
 static List *checks = NIL;
@@ -357,7 +358,13 @@ kluster_settle_dropped_keys(void)
 	ListCell *cell;
 
 	foreach(cell, tracked)
+	{
+		/* The entry gets a new shape, and can outlive a statement in a function. */
+		MemoryContext caller = MemoryContextSwitchTo(context);
+
 		drop_foreign_keys(lfirst(cell));
+		MemoryContextSwitchTo(caller);
+	}
 }
 
 void
@@ -400,6 +407,30 @@ run_checks(void)
 		((const Check *) lfirst(cell))->run(((const Check *) lfirst(cell))->object);
 }
 
+static void
+end_statement(void)
+{
+	is_ending = true;
+	PG_TRY();
+	{
+		kluster_track_settle();
+		kluster_share_stamps();
+		run_checks();
+		kluster_progress_end_statement();
+	}
+	PG_FINALLY();
+	{
+		is_ending = false;
+	}
+	PG_END_TRY();
+}
+
+bool
+kluster_track_is_ending(void)
+{
+	return is_ending;
+}
+
 void
 kluster_track_end(bool failed)
 {
@@ -407,12 +438,7 @@ kluster_track_end(bool failed)
 	if (--depth > 0)
 		return;
 	if (!failed)
-	{
-		kluster_track_settle();
-		kluster_share_stamps();
-		run_checks();
-		kluster_progress_end_statement();
-	}
+		end_statement();
 	MemoryContextDelete(context);
 }
 

@@ -21,6 +21,9 @@
 extern void kluster_track_begin(void);
 extern void kluster_track_end(bool failed);
 
+/* Is the outermost end running? It calls the functions of indexes, and no statement can begin meanwhile. */
+extern bool kluster_track_is_ending(void);
+
 /* Forgets what the statement has changed so far, because this was rolled back. */
 extern void kluster_track_forget(void);
 
