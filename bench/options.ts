@@ -10,7 +10,7 @@ export interface BenchOptions {
   readonly megabytes: number | undefined;
   /** Rows in each table of `everyday` and `schema`; default: 200,000. */
   readonly rows: number | undefined;
-  /** The parts of `everyday` to run: statements by their titles, `inserts` and `growth`; those of `schema`: `indexes`, `growth` and `migrations`; or the queries of `tpch`. Default: all. */
+  /** The parts of `everyday` to run: statements by their titles, `inserts` and `growth`; those of `schema`: `indexes`, `growth`, `documents` and `migrations`; or the queries of `tpch`. Default: all. */
   readonly only: RegExp | undefined;
   /** HA mode of the shards for `failover` and `update` (default: both in sequence) and `archive` (default: rbr). */
   readonly haMode: 'rbr' | 'mgr' | undefined;

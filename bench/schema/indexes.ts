@@ -69,7 +69,7 @@ async function costsOf(subject: Subject, rows: number): Promise<Costs> {
 }
 
 /** A row with Kluster's figure and a ratio, which has the target. */
-function partOf(
+export function partOf(
   work: string,
   [plain, own]: readonly [string, string],
   ratio: number,
@@ -87,7 +87,7 @@ function partOf(
   };
 }
 
-const atMost = (limit: number): { words: string; atMost: number } => ({
+export const atMost = (limit: number): { words: string; atMost: number } => ({
   words: `≤ ${String(limit)}`,
   atMost: limit,
 });

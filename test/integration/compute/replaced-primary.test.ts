@@ -29,10 +29,12 @@ beforeAll(async () => {
 });
 
 /** Tells the compute node the new primary of shard 2, as a failover does. */
-async function moveShard({ hostaddr: host, port }: HostPort): Promise<void> {
+async function moveShard({ hostaddr: host, port }: HostPort, nodeIds = [2]): Promise<void> {
   generation += 1;
   const shards = node.topology.shards.map((shard) =>
-    shard.id === 2 ? { ...shard, nodes: [{ id: 2, host, port, primary: true }] } : shard,
+    shard.id === 2
+      ? { ...shard, nodes: nodeIds.map((id) => ({ id, host, port, primary: id === 2 })) }
+      : shard,
   );
   const comps = node.topology.comps.map((comp) => ({ ...comp, host: ownAddress }));
   await admin.query('SELECT kluster.set_topology($1)', [
@@ -187,6 +189,20 @@ it('an index is built on the new primary if the old one stops answering', async 
     const index = "SELECT 1 FROM information_schema.STATISTICS WHERE INDEX_NAME = 'backwards'";
     expect(await mysql.query(index)).toHaveLength(1);
   });
+});
+
+it('a long build asks for a copy of the table only if a replica would repeat it', async () => {
+  const server = node.shards[1] ?? expect.fail('no such shard');
+  const session = await node.session();
+  await session.query(
+    'SET kluster.small_table_rows = 0; SET kluster.long_build_rows = 0; SET kluster.online_rewrites_only = on',
+  );
+  await moveShard(server, [2, 3]);
+  await expect(session.query('CREATE INDEX ON parts_2 (id)')).rejects.toMatchObject({
+    detail: 'No manager or agent has answered.',
+  });
+  await moveShard(server);
+  await session.query('CREATE INDEX ON parts_2 (id)');
 });
 
 it('a statement can be cancelled while the shard accepts no further encrypted connection', async () => {
