@@ -8,6 +8,8 @@ import { shown } from '../page/result.ts';
 
 const growthFactor = 10;
 const mostGrowth = 12;
+/** A build that is this fast meets its target in any case. */
+const rowsPerSecond = 50_000;
 const mostBesideGin = 1.3;
 
 /** In this order, because the last one makes the rows longer. */
@@ -110,8 +112,8 @@ export async function measureIndexes({ postgres, kluster }: Servers, rows: numbe
   };
   return [
     beside('build an index on a `text` column, s', ({ alone }) => alone.text, 3),
-    beside('build a partial index, s', ({ alone }) => alone.partial, 8, 4),
-    beside('build an index on an expression, s', ({ alone }) => alone.expression, 8, 4),
+    beside('build a partial index, s', ({ alone }) => alone.partial, 8, rows / rowsPerSecond),
+    beside('build an index on an expression, s', ({ alone }) => alone.expression, 8, rows / rowsPerSecond),
     withGin('text'),
     withGin('partial'),
     withGin('expression'),
