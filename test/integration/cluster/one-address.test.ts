@@ -151,12 +151,13 @@ it('a node that stops ends each session between two transactions, and drivers ta
     several.query("BEGIN; UPDATE gate SET passed = passed + 1; COMMIT; INSERT INTO notes VALUES ('several')"),
   ];
   const endPipeline = pipeline(piping, ['BEGIN', "INSERT INTO notes VALUES ('pipeline 1')", 'COMMIT']);
-  expect([await health(first), await health(pooler)]).toEqual([200, 200]);
+  await expect.poll(() => Promise.all([health(first), health(pooler)])).toEqual([200, 200]);
 
   const job = await installation.submit('control_instance', order(first, 'stop'));
   await expect.poll(() => health(first), patience).toBe(503);
   await expect.poll(() => idle.endedBy, patience).toBe('57P01');
-  expect([await health(pooler), await health(second)]).toEqual([503, 200]);
+  expect(await health(pooler)).toBe(503);
+  await expect.poll(() => health(second)).toBe(200);
   await expect(connect(first)).rejects.toMatchObject({ code: '57P03' });
   expect(await chosenBy(direct)).toBe(colonAddress(second));
   const viaConnect = await kluster(installation.home.directory, ['connect', '--', '-Xqc', 'SELECT']);
@@ -180,8 +181,8 @@ it('a node that stops ends each session between two transactions, and drivers ta
   expect(await chosenBy(pooled)).toBe(colonAddress(poolers[1] ?? pooler));
 
   await control(first, 'start');
-  expect([await health(first), await health(pooler)]).toEqual([200, 200]);
   expect(await chosenBy(pooled)).toBe(colonAddress(pooler));
+  await expect.poll(() => Promise.all([health(first), health(pooler)])).toEqual([200, 200]);
   expect((await column('SELECT what FROM notes ORDER BY what')).join()).toBe(
     'pipeline 1,pipeline 2,pooled,procedure,several,transaction',
   );

@@ -66,6 +66,24 @@ async function announceSuccessor(session: Client, comp: number): Promise<void> {
   ]);
 }
 
+const patiently = { timeout: 30_000 };
+const raising =
+  "SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO REGEXP '^INSERT INTO .*kluster_term'";
+
+/** Each has to notice the higher term by itself: while its row is locked, none can tell the others. */
+function startUnaware(statements: readonly string[]): Promise<ReturnType<typeof outcomeOf>[]> {
+  return at(informed.shards[0] ?? expect.fail('no such shard'), async (holder) => {
+    const outcomes = [];
+    await holder.query('BEGIN');
+    await holder.query('SELECT 1 FROM kunlun_sysdb.kluster_term FOR UPDATE');
+    for (const text of statements) {
+      outcomes.push(outcomeOf(await cutOff.session(), { text }));
+      await expect.poll(() => holder.query(raising), patiently).toHaveLength(outcomes.length);
+    }
+    return outcomes;
+  });
+}
+
 const takeOnlyShift = (own: string, other: string): string =>
   `BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO ${own} SELECT 1 WHERE NOT EXISTS (TABLE ${other}); COMMIT`;
 
@@ -97,21 +115,20 @@ it('commits no duplicate, orphan or write skew on the word of a former primary',
   const mistaken = [
     'INSERT INTO account VALUES (2, 1)',
     'UPDATE account SET id = 3 WHERE tenant = 1 AND id = 1',
+    // Before those with two phases, because its search for children would wait for their prepared branches.
     'DELETE FROM parent',
     'INSERT INTO pet VALUES (1)',
     takeOnlyShift('day', 'night'),
   ];
-  const outcomes = Promise.all(mistaken.map(async (text) => outcomeOf(await cutOff.session(), { text })));
-  const stuck =
-    "SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO REGEXP '^(INSERT INTO .*kluster_term|XA PREPARE)'";
-  await expect.poll(() => rowsAt(informed, 2, stuck), { timeout: 30_000 }).toHaveLength(mistaken.length);
-  await expect.poll(() => at(former, readSemiSync)).toMatchObject({ waiting: 1 });
+  const outcomes = await startUnaware(mistaken);
+  await expect.poll(() => rowsAt(informed, 2, raising), patiently).toHaveLength(mistaken.length);
+  await expect.poll(() => at(former, readSemiSync), patiently).toMatchObject({ waiting: 1 });
   // What needs nothing of that shard goes on.
   await two.query('INSERT INTO parent VALUES (2)');
 
   await announceSuccessor(two, 2);
-  // The first that meets the higher term tells the others, which may then wait before their check or their prepare.
-  for (const { error } of await outcomes) expect(['40001', '08006', '23503', '23505']).toContain(error);
+  for (const { error } of await Promise.all(outcomes))
+    expect(['40001', '08006', '23503', '23505']).toContain(error);
   await two.query('INSERT INTO account VALUES (4, 1)');
   const { rows } = await two.query(`SELECT ARRAY(SELECT id FROM account ORDER BY id) AS accounts,
     ARRAY(TABLE parent ORDER BY id) AS parents, ARRAY(TABLE day) AS days, ARRAY(TABLE pet) AS pets`);

@@ -21,6 +21,8 @@ export function testFolder(name: string, { order, seconds, filesAtOnce, isolate 
       sequence: { groupOrder: order },
       testTimeout: seconds * 1000,
       hookTimeout: seconds * 1000,
+      // The default of one second would make a poll a test of speed.
+      expect: { poll: { timeout: 20_000 } },
       teardownTimeout: 10_000,
       maxWorkers: filesAtOnce,
       fileParallelism: filesAtOnce > 1,
