@@ -3,7 +3,7 @@ import { pipeline } from 'node:stream/promises';
 import { DatabaseError, type Client } from 'pg';
 import { from as copyFrom } from 'pg-copy-streams';
 import { beforeAll, expect, test } from 'vitest';
-import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { behindShardReader } from '../../support/clusters/shard-reader.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { besideEarlierNode } from '../../support/earlier-node.ts';
 import {
@@ -394,20 +394,7 @@ test('DDL that fails for one partition is undone for all, and one that is in use
   // The error comes before the rollback.
   await one.query('SELECT 1');
   expect(await columns()).toBe(0);
-  const kills = async () =>
-    Number((await rowsAt(node, 1, "SHOW GLOBAL STATUS LIKE 'Com_kill'"))[0]?.['Value']);
-  const { hostaddr, port, user, password } = (node.shards[0] ?? expect.fail('no such shard')).options(
-    'mysql',
-  );
-  await withMysql({ hostaddr, port, user, password }, AbortSignal.timeout(60_000), async (reader) => {
-    await reader.query('BEGIN');
-    await reader.query('SELECT 1 FROM `postgres_$$_public`.uneven_p2 LIMIT 1');
-    const before = await kills();
-    const altered = outcome(one, 'ALTER TABLE uneven ADD more int');
-    await expect.poll(kills).toBeGreaterThan(before);
-    await reader.query('COMMIT');
-    expect(await altered).toEqual([]);
-  });
+  await behindShardReader(node, 'uneven_p2', () => one.query('ALTER TABLE uneven ADD more int'));
   expect(await columns()).toBe(6);
   expect(await openIntents(node)).toBe(0);
 });
