@@ -14,13 +14,15 @@ export class FreezingProxy {
   #greetsOnly = false;
   #awaited = '';
   #delayMs = 0;
+  #late: { readonly text: RegExp; deliver?: () => Promise<void> } | undefined;
+  readonly #orphans = new Set<Socket>();
 
   private constructor(target: HostPort) {
     this.#server = createServer((client) => {
       const behind = connect({ host: target.hostaddr, port: target.port });
       const greetsOnly = this.#greetsOnly;
       let answers = 0;
-      this.#link(client, behind);
+      this.#link(client, behind, (data) => this.#holdsBack(data, client, behind));
       this.#link(behind, client, (data) => {
         answers += 1;
         const isLost = this.#losing && data.includes(this.#awaited);
@@ -53,6 +55,15 @@ export class FreezingProxy {
     this.#losing = true;
   }
 
+  /**
+   * The connection of the next such request breaks, but the server does not notice.
+   * @returns lets the request arrive after all, and waits for the end of its session
+   */
+  holdBack(text: RegExp): () => Promise<void> {
+    this.#late = { text };
+    return () => this.#late?.deliver?.() ?? Promise.reject(new Error(`no request matched ${text.source}`));
+  }
+
   /** New connections get the first message of the server, and nothing after it. */
   onlyGreet(): void {
     this.#greetsOnly = true;
@@ -79,6 +90,18 @@ export class FreezingProxy {
     await once(this.#server, 'close');
   }
 
+  #holdsBack(data: Buffer, client: Socket, behind: Socket): boolean {
+    if (this.#late?.deliver !== undefined || !this.#late?.text.test(data.toString())) return false;
+    const closed = new Promise((resolve) => behind.once('close', resolve));
+    this.#late.deliver = async () => {
+      behind.end(data);
+      await closed;
+    };
+    this.#orphans.add(behind);
+    client.destroy();
+    return true;
+  }
+
   #link(from: Socket, to: Socket, isLost: (data: Buffer) => boolean = () => false): void {
     this.#sockets.add(from);
     from.on('data', (data) => {
@@ -89,7 +112,7 @@ export class FreezingProxy {
     from.on('error', () => undefined);
     from.on('close', () => {
       this.#sockets.delete(from);
-      if (!this.#frozen) to.destroy();
+      if (!this.#frozen && !this.#orphans.has(to)) to.destroy();
     });
   }
 }

@@ -8,6 +8,7 @@
 #include "remote/connections/connect.h"
 #include "remote/connections/fence.h"
 #include "remote/connections/wire.h"
+#include "remote/statements/succession.h"
 
 /* As many processes as PostgreSQL uses for a build by default. */
 #define LANES 3
@@ -15,6 +16,7 @@
 typedef struct Lane
 {
 	KlusterConnection connection;
+	int seat;
 	char *sql; /* NULL: it is free */
 } Lane;
 
@@ -33,6 +35,7 @@ kluster_begin_lanes(uint32 shard)
 	lanes->context = CurrentMemoryContext;
 	for (int i = 0; i < LANES; i++)
 	{
+		lanes->lanes[i].seat = KLUSTER_DDL_SEAT + 1 + i;
 		lanes->lanes[i].connection.key.purpose = KLUSTER_DDL;
 		lanes->lanes[i].connection.key.shard = shard;
 		lanes->lanes[i].connection.wait_socket = PGINVALID_SOCKET;
@@ -44,8 +47,10 @@ static void
 repeat_statement(void *argument)
 {
 	const Lane *lane = argument;
+	KlusterConnection *connection = kluster_seated_connection(lane->connection.key.shard);
 
-	kluster_execute(kluster_ddl_connection(lane->connection.key.shard), lane->sql, NULL);
+	kluster_clear_seat(connection, lane->seat);
+	kluster_execute(connection, lane->sql, NULL);
 }
 
 static void
@@ -71,7 +76,10 @@ start_statement(void *argument)
 	Lane *lane = argument;
 
 	if (lane->connection.mysql == NULL)
+	{
 		kluster_reopen(&lane->connection);
+		kluster_take_seat(&lane->connection, lane->seat, NULL);
+	}
 	kluster_pass_fence(&lane->connection);
 	kluster_send(&lane->connection, lane->sql, 0);
 }

@@ -22,6 +22,7 @@
 #include "remote/connection.h"
 #include "remote/statements/progress.h"
 #include "remote/statements/result.h"
+#include "remote/statements/succession.h"
 
 /* A statement is sent when it has this size. */
 #define STATEMENT_BYTES (1024 * 1024)
@@ -224,7 +225,7 @@ send_rows(const KlusterIndexRows *rows, const List *computed)
 		kluster_send_in_lane(rows->lanes, sql.data);
 	else
 		foreach(cell, rows->table->shards)
-			kluster_execute(kluster_ddl_connection((uint32) lfirst_int(cell)), sql.data, NULL);
+			kluster_execute(kluster_seated_connection((uint32) lfirst_int(cell)), sql.data, NULL);
 	pfree(sql.data);
 }
 

@@ -16,6 +16,7 @@
 #include "remote/connection.h"
 #include "remote/statements/progress.h"
 #include "remote/statements/result.h"
+#include "remote/statements/succession.h"
 #include "table/keys/key_size.h"
 #include "table/keys/overflow.h"
 #include "table/shape_foreign_key.h"
@@ -163,7 +164,7 @@ execute_on_shards(const KlusterRewrite *rewrite, const char *sql)
 	ListCell *cell;
 
 	foreach(cell, rewrite->shards)
-		kluster_execute(kluster_ddl_connection((uint32) lfirst_int(cell)), sql, NULL);
+		kluster_execute(kluster_seated_connection((uint32) lfirst_int(cell)), sql, NULL);
 }
 
 void

@@ -23,6 +23,7 @@
 #include "remote/connections/wire.h"
 #include "remote/statements/progress.h"
 #include "remote/statements/script.h"
+#include "remote/statements/succession.h"
 #include "topology/topology.h"
 
 /* All in ms. Between two questions for the state of a statement. */
@@ -328,39 +329,16 @@ ask(const Run *run, const char *question)
 	return skipped;
 }
 
-/*
- * A session that has lost its connection goes on with its statement, or has not even received it yet. So the session that runs the scripts
- * of a process has a user lock, and its successor ends it before it asks anything.
- */
-static void
-end_former_session(const Run *run, const char *lock)
-{
-	char *take = psprintf("SELECT GET_LOCK(%s, %d)", lock, kluster_ddl_lock_timeout);
-
-	/* It fails if the session has just ended. */
-	(void) kluster_try_execute(run->connection, psprintf("KILL IS_USED_LOCK(%s)", lock),
-							   kluster_cleanup_end());
-	if (run->connection->mysql == NULL)
-		kluster_fail(run->connection, take);
-	if (ask(run, take) != 1)
-		ereport(ERROR, (errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-						errmsg("an interrupted DDL statement has not ended on shard %u", run->shard),
-						errhint("Try again later.")));
-}
-
 static void
 begin_session(Run *run)
 {
 	bool is_lenient = (run->options & KLUSTER_SCRIPT_LENIENT) != 0;
-	char *lock = psprintf("'kluster script %u %d %u %u'", kluster_topology()->comp_id, MyProcPid,
-						  kluster_own_mark(), run->shard);
 
 	run->connection = kluster_ddl_connection(run->shard);
-	if (ask(run, psprintf("SET SESSION lock_wait_timeout = %d, foreign_key_checks = %d, sql_mode = '%s';"
-						  " SELECT IS_USED_LOCK(%s) <=> CONNECTION_ID() OR GET_LOCK(%s, 0)",
-						  kluster_ddl_lock_timeout, (run->options & KLUSTER_SCRIPT_UNCHECKED) == 0,
-						  is_lenient ? KLUSTER_LENIENT_MODE : KLUSTER_STRICT_MODE, lock, lock)) != 1)
-		end_former_session(run, lock);
+	kluster_take_seat(run->connection, KLUSTER_DDL_SEAT,
+					  psprintf("SET SESSION lock_wait_timeout = %d, foreign_key_checks = %d, sql_mode = '%s'",
+							   kluster_ddl_lock_timeout, (run->options & KLUSTER_SCRIPT_UNCHECKED) == 0,
+							   is_lenient ? KLUSTER_LENIENT_MODE : KLUSTER_STRICT_MODE));
 }
 
 static void
