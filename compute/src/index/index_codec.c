@@ -175,6 +175,12 @@ kluster_estimate_on(KlusterIndexCodec *codec, KlusterConnection *connection, con
 	codec->lacks_estimate = false;
 }
 
+void
+kluster_note_width(KlusterIndexCodec *codec, int bytes)
+{
+	codec->doubts_index = bytes >= KLUSTER_LONG_DOCUMENT_BYTES;
+}
+
 bool
 kluster_lacks_estimate(const KlusterIndexCodec *codec)
 {

@@ -86,6 +86,9 @@ extern void kluster_append_lookup(StringInfo out, KlusterIndexCodec *codec, cons
 extern void kluster_estimate_on(KlusterIndexCodec *codec, KlusterConnection *connection, const char *table,
 								const char *column);
 
+/* The average bytes of the indexed columns. If they are many, the first search for terms asks whether it had better read the table. */
+extern void kluster_note_width(KlusterIndexCodec *codec, int bytes);
+
 /* Would a search since then have asked, but had no connection? */
 extern bool kluster_lacks_estimate(const KlusterIndexCodec *codec);
 

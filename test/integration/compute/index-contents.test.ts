@@ -124,7 +124,9 @@ test('rows with many keys in several indexes can be changed, and are found by ea
   for (const statement of ['', 'CREATE INDEX ON wide USING gin (b)']) {
     await session.query(statement);
     // Equal numbers of keys with one difference are what InnoDB overlooks in long arrays.
-    for (const [round, count] of [150, 150, 237, 237, 237, 300, 300, 300, 300, 5000, 5000, 1].entries()) {
+    for (const [round, count] of [
+      150, 150, 237, 237, 237, 300, 300, 300, 300, 900, 900, 5000, 5000, 1,
+    ].entries()) {
       const last = 10_000 + round;
       await session.query(
         `UPDATE wide SET a = ${keys}, b = ${keys}, note = repeat($2::int::text, 500) WHERE id = 1`,
@@ -133,6 +135,36 @@ test('rows with many keys in several indexes can be changed, and are found by ea
       expect(await ids('wide', `a @> '{${String(last)}}' AND b && '{${String(count)}}'`)).toEqual([1]);
     }
   }
+});
+
+test('the shard returns few long documents that lack a key, and scans a table that has many', async () => {
+  await session.query(`CREATE TABLE essay (id int PRIMARY KEY, words int[]) WITH (shard = 1);
+    CREATE INDEX ON essay USING gin (words)`);
+  await session.query('INSERT INTO essay SELECT -n, ARRAY[-n] FROM generate_series(1, 400) AS n');
+  for (const { from, to, scans } of [
+    { from: 1, to: 50, scans: false },
+    { from: 51, to: 400, scans: true },
+  ]) {
+    await session.query(
+      'INSERT INTO essay SELECT n, ARRAY(SELECT generate_series(n * 1000, n * 1000 + 999)) FROM generate_series($1::int, $2) AS n',
+      [from, to],
+    );
+    await session.query('ANALYZE essay');
+    for (let id = 1; id <= 10; id += 1)
+      expect(
+        await ids(
+          'essay',
+          `words @> '{${String(id * 1001)}, ${String(id * 1007)}}' OR words && '{-1, 49999}'`,
+        ),
+      ).toEqual([-1, id, 49]);
+    const { rows } = await session.query("EXPLAIN ANALYZE SELECT id FROM essay WHERE words @> '{7007}'");
+    const shown = (label: string) =>
+      Number(new RegExp(`${label}: (\\d+)`, 'u').exec(JSON.stringify(rows))?.[1] ?? 0);
+    expect(shown('Rows Removed by Filter')).toBeLessThan(to / 5);
+    expect(shown('Shard Rows Read') >= to + 400).toBe(scans);
+  }
+  const checked = await session.query("SELECT wrong::int FROM kluster.check_indexes('essay')");
+  expect(checked.rows).toEqual([{ wrong: 0 }]);
 });
 
 test('changes and locks find their rows once by terms, also rows of other programs and in a partial index', async () => {

@@ -21,6 +21,8 @@ struct KlusterIndexCodec
 	KlusterConnection *estimator; /* of kluster_estimate_on(), with the next two */
 	const char *table;
 	const char *column;
+	bool doubts_index; /* of kluster_note_width(), until the shard was asked */
+	bool reads_table;
 	List *common_terms; /* integers: those that the shard has called common */
 };
 

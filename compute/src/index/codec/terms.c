@@ -3,10 +3,12 @@
  */
 #include "postgres.h"
 
+#include "port/pg_bitutils.h"
 #include "utils/builtins.h"
 
 #include "base/compat.h"
 #include "index/codec/gin_class.h"
+#include "index/codec/signature.h"
 #include "index/codec/terms.h"
 #include "remote/connection.h"
 
@@ -22,6 +24,9 @@
 /* A search that is repeated for each row of a join remembers some terms with more rows, and then seldom needs to ask. */
 #define COMMON_ROWS 100
 #define MOST_COMMON_TERMS 100
+
+/* MySQL sorts the array of each row that it reads through the index. A full one takes as long as at least so many rows of a scan. */
+#define SCANNED_FOR_FULL_ROW 4
 
 /* Column `rows` of MySQL's EXPLAIN in its traditional form. */
 #define EXPLAIN_ROWS 9
@@ -117,6 +122,31 @@ numbers_for(List *terms, int room)
 	return list;
 }
 
+/* The share of all terms that are in the groups among the numbers. */
+static double
+coverage_of(const List *numbers)
+{
+	double share = 0;
+	const ListCell *cell;
+
+	foreach(cell, numbers)
+		if (lfirst_int(cell) < FIRST_TERM)
+			share += 1.0 / pg_prevpower2_32(lfirst_int(cell) - FIRST_GROUP);
+	return share;
+}
+
+/* `marks`: the first numbers of the row. A row that most searches would read anyway gets a signature, and the group of all terms. */
+static List *
+with_terms(List *marks, List *terms, int room)
+{
+	List *numbers = numbers_for(terms, room);
+	List *signature = coverage_of(numbers) > 0.5 ? kluster_signature(terms, room - 1) : NIL;
+
+	while (signature != NIL && list_length(marks) < KLUSTER_SIGNATURE_START)
+		marks = lappend_int(marks, group_of(0, 0));
+	return list_concat(marks, signature != NIL ? signature : numbers);
+}
+
 static void
 append_array(StringInfo out, const List *numbers)
 {
@@ -154,7 +184,7 @@ kluster_append_terms(StringInfo out, KlusterIndexCodec *codec, const Datum *valu
 		numbers = lappend_int(numbers, CROWDED);
 		stored = sorted_set(terms.plain);
 	}
-	numbers = list_concat(numbers, numbers_for(stored, room));
+	numbers = with_terms(numbers, stored, room);
 	append_array(out, numbers == NIL ? list_make1_int(NOTHING) : numbers);
 }
 
@@ -183,13 +213,14 @@ kluster_are_right_terms(KlusterIndexCodec *codec, const char *stored, const Datu
 	bool is_crowded;
 	ListCell *cell;
 
-	for (char *at = strpbrk(stored, "0123456789"); at != NULL; at = strpbrk(at, "0123456789"))
+	for (char *at = strpbrk(stored, "-0123456789"); at != NULL; at = strpbrk(at, "-0123456789"))
 		present = lappend_int(present, (int) strtol(at, &at, 10));
 	if (values != NULL && codec->definition->predicate != NIL && !list_member_int(present, IN_PREDICATE))
 		return false;
 	is_crowded = list_member_int(present, CROWDED);
 	foreach(cell, is_crowded ? terms.plain : terms.full)
-		if (list_intersection_int(numbers_of(list_make1_int(lfirst_int(cell)), is_crowded), present) == NIL)
+		if (list_intersection_int(numbers_of(list_make1_int(lfirst_int(cell)), is_crowded), present) == NIL ||
+			!kluster_signature_admits(present, lfirst_int(cell)))
 			return false;
 	return true;
 }
@@ -245,7 +276,8 @@ numbers_of_need(const KlusterNeed *need, bool has_groups)
 static void
 append_filter(StringInfo out, const char *column, const KlusterNeed *need)
 {
-	appendStringInfoChar(out, '(');
+	/* The signature has tested its rows already. */
+	appendStringInfo(out, "(%s OR ", kluster_signed_row_text(column));
 	if (list_length(need->terms.full) == 1)
 		appendStringInfo(out, "%d MEMBER OF (%s) OR %d MEMBER OF (%s) AND ",
 						 FIRST_TERM + linitial_int(need->terms.full), column, CROWDED, column);
@@ -278,30 +310,63 @@ note_common(KlusterIndexCodec *codec, const KlusterNeed *need)
 	MemoryContextSwitchTo(caller);
 }
 
-/* MySQL does not choose between conditions on a multi-valued index. EXPLAIN estimates them from the index. */
-static List *
-sorted_by_rows(KlusterIndexCodec *codec, List *needs)
+/* For each list of numbers, the rows with one of them; for NIL, all rows. EXPLAIN estimates them from the index. */
+static double *
+estimate_rows(const KlusterIndexCodec *codec, const List *lists)
 {
-	Estimate *estimates = palloc0(sizeof(Estimate) * list_length(needs));
+	double *rows = palloc0(sizeof(double) * list_length(lists));
 	StringInfo sql = makeStringInfo();
+	const ListCell *cell;
 	KlusterResult *result;
 	char **values;
 	unsigned long *lengths;
 
-	if (list_length(needs) == 1 || codec->estimator == NULL)
-		return needs;
-	for (int i = 0; i < list_length(needs); i++)
+	foreach(cell, lists)
 	{
-		estimates[i].need = list_nth(needs, i);
 		appendStringInfo(sql, "%s SELECT 1 FROM %s WHERE ",
-						 i == 0 ? "EXPLAIN FORMAT=TRADITIONAL" : " UNION ALL", codec->table);
-		append_overlap(sql, codec->column, numbers_of_need(estimates[i].need, false));
+						 sql->len == 0 ? "EXPLAIN FORMAT=TRADITIONAL" : " UNION ALL", codec->table);
+		if (lfirst(cell) == NIL)
+			appendStringInfoString(sql, "TRUE");
+		else
+			append_overlap(sql, codec->column, lfirst(cell));
 	}
 	result = kluster_query(codec->estimator, sql->data);
 	for (int i = 0; kluster_fetch(result, &values, &lengths); i++)
-		if (i < list_length(needs) && kluster_columns(result) > EXPLAIN_ROWS && values[EXPLAIN_ROWS] != NULL)
-			estimates[i].rows = strtod(values[EXPLAIN_ROWS], NULL);
+		if (i < list_length(lists) && kluster_columns(result) > EXPLAIN_ROWS && values[EXPLAIN_ROWS] != NULL)
+			rows[i] = strtod(values[EXPLAIN_ROWS], NULL);
 	kluster_close(result);
+	return rows;
+}
+
+/* Are the rows that every search reads a large part of the table? */
+static bool
+reads_table(KlusterIndexCodec *codec)
+{
+	if (codec->doubts_index && codec->estimator != NULL)
+	{
+		const double *rows = estimate_rows(codec, list_make2(list_make1_int(group_of(0, 0)), NIL));
+
+		codec->doubts_index = false;
+		codec->reads_table = rows[0] > COMMON_ROWS && rows[0] * SCANNED_FOR_FULL_ROW > rows[1];
+	}
+	return codec->reads_table;
+}
+
+/* MySQL does not choose between conditions on a multi-valued index. */
+static List *
+sorted_by_rows(KlusterIndexCodec *codec, List *needs)
+{
+	Estimate *estimates = palloc0(sizeof(Estimate) * list_length(needs));
+	List *lists = NIL;
+	const double *rows;
+
+	if (list_length(needs) == 1 || codec->estimator == NULL)
+		return needs;
+	for (int i = 0; i < list_length(needs); i++)
+		lists = lappend(lists, numbers_of_need(list_nth(needs, i), false));
+	rows = estimate_rows(codec, lists);
+	for (int i = 0; i < list_length(needs); i++)
+		estimates[i] = (Estimate){rows[i], list_nth(needs, i)};
 	qsort(estimates, list_length(needs), sizeof(Estimate), compare_estimates);
 	for (int i = 0; i < list_length(needs); i++)
 	{
@@ -331,6 +396,19 @@ rarest_first(KlusterIndexCodec *codec, List *needs)
 	return list_concat(sorted_by_rows(codec, others), common);
 }
 
+/* The lists of terms of which a crowded row must have one each. */
+static List *
+choices_of_crowded(const List *needs)
+{
+	List *choices = NIL;
+	const ListCell *cell;
+
+	foreach(cell, needs)
+		if (!((const KlusterNeed *) lfirst(cell))->takes_crowded)
+			choices = lappend(choices, ((const KlusterNeed *) lfirst(cell))->terms.plain);
+	return choices;
+}
+
 void
 kluster_append_term_search(StringInfo out, KlusterIndexCodec *codec, const char *column,
 						   const ScanKeyData *keys, int count)
@@ -357,8 +435,12 @@ kluster_append_term_search(StringInfo out, KlusterIndexCodec *codec, const char 
 	codec->lacks_estimate = list_length(needs) > 1 && codec->estimator == NULL;
 	needs = rarest_first(codec, needs);
 	appendStringInfoChar(out, '(');
-	for (int i = 1; i < Min(list_length(needs), 1 + MOST_FILTERS); i++)
+	kluster_append_signature_filter(out, column, choices_of_crowded(needs));
+	for (int i = reads_table(codec) ? 0 : 1; i < Min(list_length(needs), 1 + MOST_FILTERS); i++)
 		append_filter(out, column, list_nth(needs, i));
-	append_overlap(out, column, lappend_int(numbers_of_need(linitial(needs), true), NOT_COMPUTED));
+	if (codec->reads_table)
+		appendStringInfoString(out, "TRUE");
+	else
+		append_overlap(out, column, lappend_int(numbers_of_need(linitial(needs), true), NOT_COMPUTED));
 	appendStringInfoChar(out, ')');
 }

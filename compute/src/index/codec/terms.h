@@ -14,6 +14,9 @@
  */
 #define KLUSTER_INDEXED_TERMS "IFNULL(%s, JSON_ARRAY(0))"
 
+/* Shorter values seldom have a signature. */
+#define KLUSTER_LONG_DOCUMENT_BYTES 500
+
 extern void kluster_prepare_terms(KlusterIndexCodec *codec);
 
 /* The most numbers that a row may have for this index. */

@@ -131,6 +131,16 @@ kluster_plan_search(const KlusterUse *use, bool with_missing, List **values)
 					  makeString(kluster_searched_column(index)), makeInteger(with_missing), keys);
 }
 
+static int
+average_width(Oid relid, const Bitmapset *columns)
+{
+	int64 bytes = 0;
+
+	for (int column = -1; (column = bms_next_member(columns, column)) >= 0;)
+		bytes += get_attavgwidth(relid, (AttrNumber) column);
+	return (int) Min(bytes, PG_INT32_MAX);
+}
+
 KlusterSearch *
 kluster_begin_search(List *node)
 {
@@ -148,6 +158,8 @@ kluster_begin_search(List *node)
 
 		kluster_append_table(table, kluster_table(index->rd_index->indrelid));
 		search->table = table->data;
+		kluster_note_width(search->codec,
+						   average_width(index->rd_index->indrelid, column->definition->sources));
 	}
 	index_close(index, AccessShareLock);
 	search->column = strVal(list_nth(node, SEARCH_COLUMN));
