@@ -176,31 +176,58 @@ test('they work after a move of files, a move of rows, and a move back', async (
   await expectWorking('small');
 });
 
-test('a long build lets others write, and sends the replicas no statement that reads all rows', async () => {
-  await cluster.create('tall');
-  const builder = await cluster.session();
-  await builder.query('SET kluster.long_build_rows = 2000');
-  await cluster.whileWriting('tall', async () => {
-    for (const statement of [
-      'CREATE INDEX ON tall (n)',
-      'CREATE INDEX CONCURRENTLY ON tall (code)',
-      'ALTER TABLE tall ADD UNIQUE (n, id)',
-    ])
-      await builder.query(statement);
-  });
-  const id = await shardOf('tall');
-  const { primary } =
-    (await probe.cluster(cluster.id)).shards.find((one) => one.id === id) ?? expect.fail('no shard');
-  const logged = await probe.onStorage(primary, async (mysql) => {
-    const events = [];
-    for (const log of await mysql.query('SHOW BINARY LOGS'))
-      events.push(await mysql.query(`SHOW BINLOG EVENTS IN '${textOf(log, 'Log_name')}'`));
-    return events.flat().map((event) => textOf(event, 'Info'));
-  });
-  expect(logged.filter((text) => /CREATE TABLE .*kluster_copy.*tall_n_idx/u.test(text))).toHaveLength(3);
-  expect(logged.filter((text) => /ALTER TABLE .*ADD .*KEY `tall_/u.test(text))).toEqual([]);
-  await expectRightEntries(session);
-});
+/** Of all shards. */
+async function loggedStatements(): Promise<string[]> {
+  const texts: string[] = [];
+  for (const { primary } of (await probe.cluster(cluster.id)).shards)
+    await probe.onStorage(primary, async (mysql) => {
+      for (const log of await mysql.query('SHOW BINARY LOGS'))
+        for (const event of await mysql.query(`SHOW BINLOG EVENTS IN '${textOf(log, 'Log_name')}'`))
+          texts.push(textOf(event, 'Info'));
+    });
+  return texts;
+}
+
+const longBuilds = [
+  'CREATE INDEX ON % (n)',
+  'CREATE INDEX CONCURRENTLY ON % (code DESC, n)',
+  'ALTER TABLE % ADD UNIQUE (n, id)',
+  'BEGIN; CREATE INDEX ON % (n, code); CREATE INDEX ON % (md5(code)); COMMIT',
+  'BEGIN; CREATE INDEX ON % (id, n); ROLLBACK',
+  'BEGIN; ALTER TABLE % ADD a int, ADD b int; CREATE UNIQUE INDEX ON % (code); COMMIT',
+  'CREATE UNIQUE INDEX ON % (code, n)',
+  "DO 'BEGIN CREATE INDEX ON % (id, a); END'",
+  'ALTER TABLE % ADD FOREIGN KEY (a) REFERENCES small',
+  'ALTER TABLE % ADD CONSTRAINT later FOREIGN KEY (b) REFERENCES small NOT VALID',
+  'REINDEX (STAMPS) TABLE CONCURRENTLY %',
+  'ALTER TABLE % VALIDATE CONSTRAINT later',
+  'REINDEX (STAMPS) TABLE CONCURRENTLY %',
+];
+
+test.for([
+  { table: 'tall', parts: 1 },
+  { table: 'broad', parts: 2 },
+])(
+  'long builds send the replicas no statement that reads all rows of $parts parts',
+  async ({ table, parts }) => {
+    await cluster.create(table);
+    const builder = await cluster.session();
+    await session.query('GRANT REFERENCES ON small TO PUBLIC');
+    if (parts > 1) await builder.query(`ALTER TABLE ${table} SET (distribute_by = id, partitions = 2)`);
+    await builder.query('SET kluster.long_build_rows = 100');
+    await cluster.whileWriting(table, async () => {
+      for (const statement of longBuilds) await builder.query(statement.replaceAll('%', table));
+    });
+    const logged = await loggedStatements();
+    const matching = (pattern: string): string[] =>
+      logged.filter((text) => new RegExp(pattern, 'u').test(text));
+    expect(matching(`ALTER TABLE \\S+${table}.*ADD (UNIQUE )?(KEY|INDEX)`)).toEqual([]);
+    expect(matching(`CREATE TABLE .*kluster_copy.*${table}\\w*_n_idx`)).toHaveLength(11 * parts);
+    expect(await cluster.leftovers()).toEqual([]);
+    await expectRightEntries(session);
+    await builder.query(`DROP TABLE ${table}`);
+  },
+);
 
 test('a build goes on when the primary is lost while its rows are filled', async () => {
   await cluster.create('filled');

@@ -205,6 +205,47 @@ it('a long build asks for a copy of the table only if a replica would repeat it'
   await session.query('CREATE INDEX ON parts_2 (id)');
 });
 
+it('a long build under a lock copies the table, and a foreign key leaves its index to the manager', async () => {
+  const server = node.shards[1] ?? expect.fail('no such shard');
+  const session = await node.session();
+  await session.query(`CREATE TABLE tall WITH (shard = 2) AS SELECT 1 AS a, 2000 AS b, 1 AS c;
+    SET kluster.small_table_rows = 0; SET kluster.long_build_rows = 0`);
+  const notices: unknown[] = [];
+  session.on('notice', ({ message }) => notices.push(message));
+  await moveShard(server, [2, 3]);
+  await session.query('BEGIN; LOCK tall; CREATE UNIQUE INDEX ON tall (a); COMMIT');
+  await expect(session.query('INSERT INTO tall VALUES (1)')).rejects.toMatchObject({ code: '23505' });
+  await expect(
+    session.query('ALTER TABLE tall ADD FOREIGN KEY (c) REFERENCES parts_2'),
+  ).rejects.toMatchObject({ code: '23503' });
+  await session.query('ALTER TABLE tall ADD FOREIGN KEY (b) REFERENCES parts_2');
+  const indexes = await session.query('SELECT kluster.query_on_shard(2, $1)', [
+    "SHOW INDEX FROM `postgres_$$_public`.tall WHERE Column_name = 'b'",
+  ]);
+  expect([notices, indexes.rows]).toEqual([['table "tall" is locked while its rows are copied'], []]);
+  await session.query('DROP TABLE tall');
+});
+
+it.for([1, 1001])(
+  'a lost request of an index build does not overwrite a later change of row %i',
+  async (id) => {
+    ownAddress = '127.0.0.1';
+    const { proxy } = await shardThatFreezes();
+    const session = await node.session();
+    await session.query('CREATE TABLE late (id int PRIMARY KEY, n int) WITH (shard = 2)');
+    await session.query('INSERT INTO late SELECT generate_series(1, $1::int), 1', [id]);
+    const deliver = proxy.holdBack(new RegExp(`UPDATE .*late.* = \\(?${String(id)}\\)? THEN`, 'u'));
+    await session.query('CREATE INDEX ON late (abs(n))');
+    await session.query('UPDATE late SET n = 2 WHERE id = $1', [id]);
+    await deliver();
+    const { rows } = await session.query(
+      "SELECT missing::int, wrong::int FROM kluster.check_indexes('late')",
+    );
+    await session.query('DROP TABLE late');
+    expect(rows).toEqual([{ missing: 0, wrong: 0 }]);
+  },
+);
+
 it('a statement can be cancelled while the shard accepts no further encrypted connection', async () => {
   ownAddress = '127.0.0.2';
   const { proxy } = await shardThatFreezes();

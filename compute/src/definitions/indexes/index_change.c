@@ -150,12 +150,12 @@ column_step(const List *columns, bool has_rows)
 
 /* Digests, so that a duplicate is refused while its values are at hand. Terms, if their build would be a long statement. */
 static List *
-indexed_while_empty(const KlusterTableShape *shape, const List *columns)
+indexed_while_empty(KlusterTableShape *shape, const List *columns)
 {
 	List *terms = of_kind(columns, KLUSTER_TERMS);
 
 	return list_concat(of_kind(columns, KLUSTER_DIGEST),
-					   terms != NIL && kluster_is_long_build(shape, TERMS_OF_ROW) ? terms : NIL);
+					   terms != NIL && kluster_is_long_build(list_make1(shape), TERMS_OF_ROW) ? terms : NIL);
 }
 
 static void

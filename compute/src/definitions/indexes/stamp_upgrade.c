@@ -16,10 +16,12 @@
 #include "definitions/indexes/stamp_upgrade.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_work.h"
+#include "definitions/rewrite/rewrite.h"
 #include "definitions/rewrite/rewrite_attempt.h"
 #include "definitions/rewrite/rewrite_online.h"
 #include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_moving.h"
+#include "definitions/tables/ddl_rows.h"
 #include "definitions/tables/ddl_shards.h"
 #include "definitions/tables/ddl_stamps.h"
 #include "definitions/tables/ddl_track.h"
@@ -157,7 +159,7 @@ lock_with_partitions(Oid relid)
 }
 
 static void
-index_foreign_keys(Oid relid)
+index_foreign_keys(Oid relid, Node *statement)
 {
 	ListCell *table;
 	ListCell *cell;
@@ -172,18 +174,35 @@ index_foreign_keys(Oid relid)
 			kluster_track_change(key->relid);
 			kluster_set_awaits_index(key->constraint, false);
 		}
+	if (kluster_is_online())
+		kluster_rewrite_tables(kluster_known_of_rows(relid));
 	kluster_track_settle();
 }
 
+static bool
+has_new_stamps(const List *shapes)
+{
+	const ListCell *cell;
+
+	foreach(cell, shapes)
+	{
+		const KlusterTableShape *shape = lfirst(cell);
+
+		if (shape->stamps != kluster_read_place(shape->relid)->stamps)
+			return true;
+	}
+	return false;
+}
+
 void
-kluster_upgrade_stamps(Oid relid)
+kluster_upgrade_stamps(Oid relid, Node *statement, bool outermost)
 {
 	List *shapes = NIL;
 	ListCell *cell;
 
 	if (kluster_replaying())
 	{
-		index_foreign_keys(relid);
+		index_foreign_keys(relid, statement);
 		return;
 	}
 	if (!object_ownercheck(RelationRelationId, relid, GetUserId()))
@@ -203,7 +222,9 @@ kluster_upgrade_stamps(Oid relid)
 	foreach(cell, lock_with_partitions(relid))
 		if (kluster_is_managed(lfirst_oid(cell)))
 			shapes = lappend(shapes, add_at_shards(lfirst_oid(cell)));
-	index_foreign_keys(relid);
+	/* A copy would have only the stamps that the catalogs know. */
+	if (has_new_stamps(shapes) || !kluster_try_online(relid, statement, outermost, index_foreign_keys))
+		index_foreign_keys(relid, statement);
 	kluster_lock_without_queue(relid, AccessExclusiveLock);
 	foreach(cell, shapes)
 	{

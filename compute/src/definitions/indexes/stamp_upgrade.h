@@ -16,6 +16,6 @@
 extern bool kluster_asks_for_stamps(const ReindexStmt *statement);
 
 /* For the table and its partitions, which the statement has locked against other DDL. */
-extern void kluster_upgrade_stamps(Oid relid);
+extern void kluster_upgrade_stamps(Oid relid, Node *statement, bool outermost);
 
 #endif

@@ -222,8 +222,9 @@ inherit(Oid constraint, Relation parent, Oid partition, char *first_name)
 			kluster_follows_new_rule("first name of keys", strcmp(first_name, entry->name) != 0))
 			entry->name = first_name;
 		entry->name = choose_name(entry, relation);
-		created = add_key(relation, entry, !kluster_is_compute_key(constraint),
-						  first_name != NULL ? first_name : entry->name);
+		created = first_name == NULL
+					  ? kluster_add_foreign_key(relation, entry, !kluster_is_compute_key(constraint))
+					  : add_key(relation, entry, !kluster_is_compute_key(constraint), first_name);
 	}
 	table_close(relation, NoLock);
 	return created;
@@ -257,10 +258,35 @@ add_key(Relation relation, const KlusterForeignKeyEntry *entry, bool suits_shard
 	return created;
 }
 
+static void
+await_indexes(Oid constraint)
+{
+	const KlusterForeignKeyEntry *key = kluster_read_foreign_key_entry(constraint);
+	ListCell *cell;
+
+	if (!kluster_is_sharded(key->relid))
+		foreach(cell, kluster_entries_below(constraint))
+			await_indexes(lfirst_oid(cell));
+	else if (key->not_valid && kluster_is_compute_key(constraint))
+		kluster_set_awaits_index(constraint, true);
+}
+
+void
+kluster_before_validation(Oid relid, const char *name)
+{
+	Oid constraint = get_relation_constraint_oid(relid, name, true);
+	Relation relation = table_open(relid, NoLock);
+
+	if (OidIsValid(constraint) && kluster_is_foreign_key(constraint) &&
+		kluster_postpones_index(relation, kluster_read_foreign_key_entry(constraint)))
+		await_indexes(constraint);
+	table_close(relation, NoLock);
+}
+
 List *
 kluster_add_foreign_key(Relation relation, const KlusterForeignKeyEntry *entry, bool suits_shard)
 {
-	bool postpones = kluster_postpones_index(relation, entry);
+	bool postpones = !entry->not_valid && kluster_postpones_index(relation, entry);
 	List *created = add_key(relation, entry, suits_shard && !postpones, entry->name);
 	ListCell *cell;
 

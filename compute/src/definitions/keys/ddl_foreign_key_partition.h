@@ -43,4 +43,7 @@ extern void kluster_keep_foreign_keys(Oid partition);
 extern List *kluster_hide_foreign_keys(Oid parent);
 extern void kluster_show_foreign_keys(List *hidden);
 
+/* For VALIDATE CONSTRAINT, with which a foreign key would get its index (kluster_postpones_index()). */
+extern void kluster_before_validation(Oid relid, const char *name);
+
 #endif

@@ -19,6 +19,7 @@
 #include "definitions/keys/ddl_foreign_key_place.h"
 #include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_value.h"
+#include "definitions/tables/long_build.h"
 #include "definitions/tables/table_size.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_shards.h"
@@ -109,6 +110,31 @@ adds_bare_column(const KlusterTableShape *before, Oid whole, const KlusterForeig
 	return false;
 }
 
+/* A key that is created again for a new type keeps the index that it had. */
+static bool
+has_index_for(const KlusterTableShape *before, Oid whole, const KlusterForeignKeyEntry *key)
+{
+	AttrNumber columns[INDEX_MAX_KEYS];
+	KlusterForeignKeyShape wanted = {.column_count = key->count, .columns = columns};
+
+	for (int i = 0; i < key->count; i++)
+		columns[i] = get_attnum(before->relid, get_attname(whole, key->columns[i], false));
+	for (int i = 0; i < before->foreign_key_count; i++)
+		if (before->foreign_keys[i].column_count == key->count &&
+			memcmp(before->foreign_keys[i].columns, columns, sizeof(AttrNumber) * key->count) == 0)
+			return true;
+	for (int i = 0; i < before->key_count; i++)
+		if (before->keys[i].name[0] == '$' && strcmp(before->keys[i].name + 1, key->name) == 0)
+			return true;
+	return !kluster_needs_index(kluster_read_shape(before->relid), &wanted);
+}
+
+static char *
+new_column_decision(Oid relid, const char *name)
+{
+	return psprintf("later index for %s of %s", name, kluster_quoted_name(relid));
+}
+
 bool
 kluster_postpones_index(Relation relation, const KlusterForeignKeyEntry *key)
 {
@@ -119,11 +145,18 @@ kluster_postpones_index(Relation relation, const KlusterForeignKeyEntry *key)
 	foreach(cell, is_partitioned(relation) ? find_all_inheritors(relid, NoLock, NULL) : list_make1_oid(relid))
 		if (kluster_shape_at_shards(lfirst_oid(cell)) != NULL)
 			befores = lappend(befores, kluster_shape_at_shards(lfirst_oid(cell)));
-	return kluster_follows_new_rule(psprintf("later index for %s of %s", key->name,
+	if (kluster_follows_new_rule(new_column_decision(relid, key->name),
+								 !key->not_valid && befores != NIL &&
+									 adds_bare_column(linitial(befores), relid, key) &&
+									 kluster_are_large(befores)))
+		return true;
+	foreach(cell, befores)
+		if (has_index_for(lfirst(cell), relid, key))
+			befores = foreach_delete_current(befores, cell);
+	return kluster_follows_new_rule(psprintf("long build for %s of %s", key->name,
 											 kluster_quoted_name(relid)),
-									!key->not_valid && befores != NIL &&
-										adds_bare_column(linitial(befores), relid, key) &&
-										kluster_are_large(befores));
+
+									kluster_is_long_build(befores, 1));
 }
 
 bool
@@ -258,7 +291,15 @@ check_table(const KlusterForeignKeyEntry *key)
 	PG_END_TRY();
 }
 
-/* For a new key that awaits its index: if it has only one column, this is new too. */
+static bool
+has_new_column(const KlusterForeignKeyEntry *key)
+{
+	while (OidIsValid(key->parent))
+		key = kluster_read_foreign_key_entry(key->parent);
+	return kluster_is_decided(new_column_decision(key->relid, key->name));
+}
+
+/* For a key with a new column. */
 static bool
 has_only_nulls(const KlusterForeignKeyEntry *key)
 {
@@ -282,7 +323,7 @@ kluster_check_references(const List *constraints)
 
 		if (!key->not_valid && !kluster_is_kept_key(key->constraint) && kluster_is_sharded(key->relid) &&
 			kluster_is_compute_key(key->constraint) &&
-			!(kluster_awaits_index(key->constraint) && has_only_nulls(key)))
+			!(kluster_awaits_index(key->constraint) && has_new_column(key) && has_only_nulls(key)))
 			check_table(key);
 	}
 }

@@ -30,7 +30,7 @@ extern bool kluster_would_delay(Oid constraint);
 
 /*
  * The same for a valid key that is about to be created together with one of its columns. Writers would wait for the index, so the manager
- * has it built later (indexes/stamp_upgrade.h).
+ * has it built later (indexes/stamp_upgrade.h). So it does for any key whose index would be a long build (tables/long_build.h).
  */
 extern bool kluster_postpones_index(Relation relation, const KlusterForeignKeyEntry *key);
 

@@ -30,6 +30,7 @@
 #include "definitions/tables/ddl_shards.h"
 #include "definitions/tables/ddl_swap.h"
 #include "definitions/tables/ddl_track.h"
+#include "definitions/tables/long_build.h"
 #include "definitions/tables/table_size.h"
 #include "remote/statements/progress.h"
 #include "table/foreign_key.h"
@@ -303,10 +304,39 @@ plan_moves(Oid relid, const List *known, List **counters)
 		kluster_refuse_moves_into(before->relid);
 		foreach(cell, known)
 			if (((const KlusterKnown *) lfirst(cell))->relid == before->relid)
-				(void) kluster_plan_rewrite(before, shape_for_copy(before), lfirst(cell), counters, spread);
+				(void) kluster_plan_rewrite(before, shape_for_copy(before), lfirst(cell), KLUSTER_ALWAYS,
+											counters, spread);
 	}
 	kluster_complete_spread(spread);
 	return spread->sources;
+}
+
+/*
+ * The former shapes of the tables that need a copy for an index (long_build.h). If one build is long, all count: the others would be made
+ * under the lock of the switch. Sizes change during a copy, so its rehearsal decides.
+ */
+static List *
+long_builds(void)
+{
+	bool is_decided = kluster_is_online() && !kluster_is_rehearsal();
+	List *befores = NIL;
+	ListCell *cell;
+
+	foreach(cell, kluster_tracked_tables())
+	{
+		Oid relid = lfirst_oid(cell);
+		KlusterTableShape *before = kluster_shape_at_shards(relid);
+
+		if (before == NULL || get_rel_name(relid) == NULL)
+			continue;
+		if ((is_decided ? kluster_is_copied_online(relid)
+						: kluster_is_rehearsal() || kluster_keeps_readers_out(relid)) &&
+			kluster_builds_index(before, kluster_read_shape(relid)))
+			befores = lappend(befores, before);
+	}
+	return is_decided || kluster_is_long_build(befores, kluster_is_online() ? 1 : KLUSTER_LOCKED_WEIGHT)
+			   ? befores
+			   : NIL;
 }
 
 static List *
@@ -315,6 +345,7 @@ plan_rewrites(const List *known)
 	List *rewrites = NIL;
 	List *counters = NIL;
 	List *moving = NIL;
+	List *building = long_builds();
 	const ListCell *cell;
 
 	foreach(cell, known)
@@ -330,10 +361,20 @@ plan_rewrites(const List *known)
 			moving = list_append_unique_oid(moving, kluster_table_of_part(table->relid));
 			continue;
 		}
-		rewrite = kluster_plan_rewrite(before, shape_for_copy(before), table, &counters, NULL);
+		rewrite = kluster_plan_rewrite(before, shape_for_copy(before), table,
+									   list_member_ptr(building, before) ? KLUSTER_IF_LARGE : KLUSTER_NEVER,
+									   &counters, NULL);
 		if (rewrite != NULL)
 			rewrites = lappend(rewrites, rewrite);
 	}
+	if (building != NIL && rewrites != NIL && !kluster_is_online())
+		ereport(
+			NOTICE,
+			(errmsg("table \"%s\" is locked while its rows are copied",
+					((const KlusterRewrite *) linitial(rewrites))->label),
+			 errdetail("A failover would have to wait for an index that is built with one statement."),
+			 errhint(
+				 "CREATE INDEX CONCURRENTLY lets others go on. With kluster.long_build_rows = -1 the lock is shorter.")));
 	foreach(cell, moving)
 		rewrites = list_concat(rewrites, plan_moves(lfirst_oid(cell), known, &counters));
 	return rewrites;
@@ -398,14 +439,17 @@ void
 kluster_rewrite_outgrown_tables(void)
 {
 	List *known = NIL;
+	List *building;
 	ListCell *cell;
 
 	kluster_review_overflows();
+	building = kluster_is_online() ? NIL : long_builds();
 	foreach(cell, kluster_tracked_tables())
 	{
 		const KlusterTableShape *before = kluster_shape_at_shards(lfirst_oid(cell));
 
-		if (before != NULL && get_rel_name(before->relid) != NULL && is_outgrown(before))
+		if (before != NULL && get_rel_name(before->relid) != NULL &&
+			(is_outgrown(before) || list_member_ptr(building, before)))
 			known = lappend(known, linitial(kluster_known_of_rows(before->relid)));
 	}
 	if (known != NIL)

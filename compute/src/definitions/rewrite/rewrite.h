@@ -26,7 +26,10 @@
  */
 extern void kluster_rewrite_tables(const List *known);
 
-/* The same for all changed tables that cannot keep their layers (ddl_layer.h) or their stand-ins (ddl_overflow.h), as after CREATE UNIQUE INDEX. */
+/*
+ * The same for all changed tables that cannot keep their layers (ddl_layer.h) or their stand-ins (ddl_overflow.h), as after CREATE UNIQUE
+ * INDEX, or that are too large for a build (long_build.h).
+ */
 extern void kluster_rewrite_outgrown_tables(void);
 
 /*

@@ -64,6 +64,7 @@ typedef struct Online
 	Node *statement;
 	KlusterAlter alter;
 	LOCKMODE mode; /* of the lock for its last step */
+	bool is_in_block;
 	bool is_rehearsal;
 	bool is_rehearsed;
 	List *rewrites;
@@ -186,9 +187,11 @@ begin_attempt(Online *online)
 static void
 accept_delay(const Online *online, ErrorData *error)
 {
+	/* A block may hold what the others wait for, and such short waits are not examined for deadlocks. */
+	int limit = LockTimeout == 0 && online->is_in_block ? kluster_ddl_lock_timeout * 1000 : LockTimeout;
+
 	if (error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE ||
-		(LockTimeout > 0 &&
-		 TimestampDifferenceExceeds(online->first_attempt, GetCurrentTimestamp(), LockTimeout)))
+		(limit > 0 && TimestampDifferenceExceeds(online->first_attempt, GetCurrentTimestamp(), limit)))
 		ReThrowError(error);
 	FreeErrorData(error);
 	if (online->mailbox != NULL)
@@ -411,7 +414,10 @@ begin_job(Online *online)
 						errhint("Try again later, or set kluster.online_rewrites_only to off.")));
 	if (is_asked)
 		ereport(NOTICE,
-				(errmsg("table \"%s\" is locked while its rows are copied", get_rel_name(online->relid)),
+				(errmsg(IsA(online->statement, AlterTableStmt)
+							? "table \"%s\" is locked while its rows are copied"
+							: "writers or a failover may have to wait for the indexes of table \"%s\"",
+						get_rel_name(online->relid)),
 				 errdetail("%s", refusal != NULL ? refusal : "No manager or agent has answered.")));
 	kluster_close_mailbox(online->mailbox);
 	kluster_progress_withdraw();
@@ -587,46 +593,50 @@ kluster_may_go_online(Oid relid, const Node *statement, bool outermost)
 	if (IsA(statement, AlterTableStmt) && kluster_restores_dump() &&
 		(kluster_is_distributed(relid) || OidIsValid(kluster_table_of_part(relid))))
 		return false;
-	return !kluster_replaying() && kluster_online_rewrites && !IsInTransactionBlock(outermost) &&
-		   may_rewrite(statement) && object_ownercheck(RelationRelationId, relid, GetUserId()) &&
-		   is_large(relid, statement);
+	/* CREATE INDEX is concurrent in a block only by kluster_must_build_online(). */
+	return !kluster_replaying() && kluster_online_rewrites &&
+		   (IsA(statement, IndexStmt) || !IsInTransactionBlock(outermost)) && may_rewrite(statement) &&
+		   object_ownercheck(RelationRelationId, relid, GetUserId()) && is_large(relid, statement);
 }
 
 bool
 kluster_must_build_online(Oid relid, const IndexStmt *statement, bool outermost)
 {
-	bool is_long = false;
+	bool is_partitioned = get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE;
+	bool must = true;
+	List *tables;
+	List *places = NIL;
 	ListCell *cell;
 
-	/* A concurrent global key has two entries in the log, which the text of this statement would not tell the other nodes. */
-	if (statement->concurrent || !kluster_online_rewrites || IsInTransactionBlock(outermost) ||
-		!(kluster_is_managed(relid) || (kluster_is_distributed(relid) && !statement->unique)) ||
+	if (statement->concurrent || !kluster_online_rewrites || kluster_long_build_rows < 0 ||
+		(is_partitioned && !statement->relation->inh) ||
 		!object_ownercheck(RelationRelationId, relid, GetUserId()))
 		return false;
-	/* Hash partitions have about the same size. */
-	foreach(cell, list_truncate(find_all_inheritors(relid, NoLock, NULL), kluster_is_managed(relid) ? 1 : 2))
-		is_long = kluster_is_managed(lfirst_oid(cell)) &&
-				  kluster_is_long_build(kluster_read_place(lfirst_oid(cell)), 1);
-	return is_long;
+	LockRelationOid(relid, AccessShareLock);
+	tables = is_partitioned ? find_all_inheritors(relid, AccessShareLock, NULL) : list_make1_oid(relid);
+	foreach(cell, tables)
+		if (kluster_is_managed(lfirst_oid(cell)))
+			places = lappend(places, kluster_read_place(lfirst_oid(cell)));
+	foreach(cell, tables)
+		must = must && !kluster_keeps_readers_out(lfirst_oid(cell));
+	/* A block keeps its earlier locks during the copy, and that of the switch until its end. */
+	must = must && kluster_is_long_build(places, IsInTransactionBlock(outermost) ? KLUSTER_LOCKED_WEIGHT : 1);
+	foreach(cell, tables)
+		UnlockRelationOid(lfirst_oid(cell), AccessShareLock);
+	return must;
 }
 
-void
-kluster_alter_online(Oid relid, Node *statement, bool outermost, KlusterAlter alter)
+bool
+kluster_try_online(Oid relid, Node *statement, bool outermost, KlusterAlter alter)
 {
-	Online online = {.relid = relid, .statement = statement, .alter = alter, .mode = AccessExclusiveLock};
+	Online online = {.relid = relid,
+					 .statement = statement,
+					 .alter = alter,
+					 .mode = AccessExclusiveLock,
+					 .is_in_block = IsInTransactionBlock(outermost)};
 
 	if (!kluster_may_go_online(relid, statement, outermost) || !prepare(&online))
-	{
-		/*
-		 * Every statement on a table opens its indexes, so none can be dropped while the table is in use. PostgreSQL needs three
-		 * transactions to get around this. Here the statement takes the lock for a moment.
-		 */
-		if ((IsA(statement, DropStmt) || kluster_reindexes_concurrently(statement)) && !kluster_replaying() &&
-			object_ownercheck(RelationRelationId, relid, GetUserId()))
-			kluster_lock_without_queue(relid, AccessExclusiveLock);
-		alter(relid, statement);
-		return;
-	}
+		return false;
 	current = &online;
 	PG_TRY();
 	{
@@ -638,4 +648,21 @@ kluster_alter_online(Oid relid, Node *statement, bool outermost, KlusterAlter al
 	}
 	PG_END_TRY();
 	kluster_close_mailbox(online.mailbox);
+	return true;
+}
+
+void
+kluster_alter_online(Oid relid, Node *statement, bool outermost, KlusterAlter alter)
+{
+	if (kluster_try_online(relid, statement, outermost, alter))
+		return;
+
+	/*
+	 * Every statement on a table opens its indexes, so none can be dropped while the table is in use. PostgreSQL needs three
+	 * transactions to get around this. Here the statement takes the lock for a moment.
+	 */
+	if ((IsA(statement, DropStmt) || kluster_reindexes_concurrently(statement)) && !kluster_replaying() &&
+		object_ownercheck(RelationRelationId, relid, GetUserId()))
+		kluster_lock_without_queue(relid, AccessExclusiveLock);
+	alter(relid, statement);
 }

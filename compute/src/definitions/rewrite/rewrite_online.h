@@ -28,6 +28,9 @@ extern bool kluster_may_go_online(Oid relid, const Node *statement, bool outermo
 /* Executes an ALTER TABLE, a CREATE INDEX, a REINDEX or a DROP INDEX CONCURRENTLY by `alter`; online if this is possible and worthwhile. `outermost`: not in a function. */
 extern void kluster_alter_online(Oid relid, Node *statement, bool outermost, KlusterAlter alter);
 
+/* The same, but returns false if it cannot be online or needs no copy. Then it is not executed. */
+extern bool kluster_try_online(Oid relid, Node *statement, bool outermost, KlusterAlter alter);
+
 /* Locks a table with its partitions. It waits only for a moment at a time, so that nobody queues up behind it. */
 extern void kluster_lock_without_queue(Oid relid, LOCKMODE mode);
 

@@ -33,7 +33,6 @@
 #include "definitions/tables/ddl_layer.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_value.h"
-#include "definitions/tables/long_build.h"
 #include "index/virtual_key.h"
 #include "table/keys/key_lock.h"
 #include "table/keys/shape_key.h"
@@ -107,31 +106,6 @@ adds_index_columns(const KlusterTableShape *before, const KlusterTableShape *aft
 		   (kluster_without_virtual(added) != NIL || after->key_count == before->key_count);
 }
 
-static bool
-adds_key(const KlusterTableShape *before, const KlusterTableShape *after)
-{
-	for (int i = 0; i < after->key_count; i++)
-	{
-		bool is_new = true;
-
-		for (int k = 0; k < before->key_count && is_new; k++)
-			is_new = !kluster_is_same_key(before, &before->keys[k], after, &after->keys[i]);
-		if (is_new)
-			return true;
-	}
-	return after->key_count > before->key_count;
-}
-
-/* The size of the table changes during the copy, so the rehearsal decides. */
-static bool
-builds_for_long(const KlusterTableShape *before, const KlusterTableShape *after)
-{
-	if (!kluster_is_online() || !adds_key(before, after))
-		return false;
-	return kluster_is_rehearsal() ? kluster_is_long_build(before, 1)
-								  : kluster_is_copied_online(before->relid);
-}
-
 static KlusterNeed
 need_of(Relation relation, const KlusterTableShape *before, const KlusterTableShape *after)
 {
@@ -141,7 +115,7 @@ need_of(Relation relation, const KlusterTableShape *before, const KlusterTableSh
 		return KLUSTER_ALWAYS;
 	if (!have_same_columns(kluster_shape_primary(before), kluster_shape_primary(after)) ||
 		kluster_rewrites_for_keys(before, after) || adds_index_columns(before, after) ||
-		lacks_row_versions(before, after) || builds_for_long(before, after) ||
+		lacks_row_versions(before, after) ||
 		(after->stamps == KLUSTER_INDEXED_STAMPS && !kluster_keeps_key_lock(before, after)))
 		need = KLUSTER_IF_LARGE;
 	for (int i = 0; i < after->column_count; i++)
@@ -574,13 +548,14 @@ make_rewrite(KlusterTableShape *before, KlusterTableShape *after, KlusterSpread 
 
 KlusterRewrite *
 kluster_plan_rewrite(KlusterTableShape *before, KlusterTableShape *after, const KlusterKnown *known,
-					 List **counters, KlusterSpread *spread)
+					 KlusterNeed least, List **counters, KlusterSpread *spread)
 {
 	Relation relation = relation_open(after->relid, NoLock);
 	KlusterRewrite *rewrite = make_rewrite(before, after, spread);
 
 	KLUSTER_ASSERT(before->relid == after->relid && known->relid == after->relid);
-	rewrite->need = spread != NULL ? KLUSTER_ALWAYS : need_of(relation, before, after);
+	rewrite->need = least == KLUSTER_ALWAYS ? least : need_of(relation, before, after);
+	rewrite->need = Max(rewrite->need, least);
 	for (int i = 0; i < after->column_count; i++)
 		after->columns[i].has_layer = false;
 	if (rewrite->need != KLUSTER_NEVER)

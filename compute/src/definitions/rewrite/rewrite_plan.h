@@ -115,12 +115,12 @@ typedef struct KlusterRewrite
 } KlusterRewrite;
 
 /*
- * NULL if the change never needs a copy. `counters`: shared by the tables of the statement. `spread`: NULL, or the one of which the
- * table becomes the next source and copy.
+ * NULL if the change never needs a copy. `least`: what the statement needs in any case. `counters`: shared by its tables. `spread`: NULL,
+ * or the one of which the table becomes the next source and copy.
  */
 extern KlusterRewrite *
 kluster_plan_rewrite(KlusterTableShape *before, KlusterTableShape *after, const KlusterKnown *known,
-					 List **counters, KlusterSpread *spread);
+					 KlusterNeed least, List **counters, KlusterSpread *spread);
 
 /* A plan without a copy, which only reads the key and these columns. */
 extern KlusterRewrite *kluster_plan_reading(KlusterTableShape *shape, const Bitmapset *sources);

@@ -695,6 +695,9 @@ prepare_command(Alteration *alteration, AlterTableCmd *command)
 				(void) add_key(alteration, alteration->relid, index_for(constraint, NULL));
 			return !is_key(constraint);
 		}
+		case AT_ValidateConstraint:
+			kluster_before_validation(alteration->relid, command->name);
+			return true;
 		case AT_AlterConstraint:
 			return !kluster_alter_foreign_key(alteration->relid, command);
 		case AT_AlterColumnType:

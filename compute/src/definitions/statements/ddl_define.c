@@ -181,10 +181,18 @@ define_sharded_index(Oid relid, Node *statement)
 
 	if (kluster_is_online())
 		kluster_forget_decisions();
+	else if (kluster_defining.is_long_build && kluster_defining.depth == 1)
+	{
+		/* Without a job it is the statement that the user wrote. */
+		castNode(IndexStmt, statement)->concurrent = false;
+		kluster_claim(statement);
+	}
 	kluster_name_whole_table(relid, castNode(IndexStmt, statement)->relation, true);
 	if (is_own(relid) && !castNode(IndexStmt, statement)->if_not_exists)
 		kluster_free_index_name(relid, castNode(IndexStmt, statement)->idxname);
-	if (castNode(IndexStmt, statement)->concurrent && kluster_is_distributed(relid))
+	/* A concurrent global key has two entries in the log, which the text of a long build would not tell the other nodes. */
+	if (castNode(IndexStmt, statement)->concurrent && !kluster_defining.is_long_build &&
+		kluster_is_distributed(relid))
 	{
 		kluster_defining.defined = kluster_define_unchecked_index(relid, castNode(IndexStmt, statement));
 		if (OidIsValid(kluster_defining.defined) && kluster_put_off_global_key(kluster_defining.defined) &&
@@ -211,7 +219,7 @@ renew_indexes(const KlusterCall *call, Node *statement)
 	}
 	require_unused(relid, "REINDEX");
 	if (kluster_asks_for_stamps(castNode(ReindexStmt, statement)))
-		kluster_upgrade_stamps(relid);
+		kluster_upgrade_stamps(relid, statement, call->context == PROCESS_UTILITY_TOPLEVEL);
 	else if (!kluster_validate_global_key(kluster_named_relation(castNode(ReindexStmt, statement)->relation)))
 		kluster_alter_online(relid, statement, call->context == PROCESS_UTILITY_TOPLEVEL,
 							 kluster_renew_indexes);

@@ -17,4 +17,7 @@ extern bool kluster_is_large(const KlusterTableShape *place);
 /* The estimate of the shard. */
 extern uint64 kluster_estimated_rows(const KlusterTableShape *place);
 
+/* Those with at least so many rows, by the same estimate. Tables in one database of a shard share a request. */
+extern List *kluster_tables_with_rows(const List *places, uint64 least);
+
 #endif

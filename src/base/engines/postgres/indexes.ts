@@ -173,6 +173,7 @@ export async function rebuildIndexes(session: SqlSession, table: TablePlace): Pr
 export async function addStamps(session: SqlSession, table: TablePlace): Promise<void> {
   // An idle transaction on one table must not hold up the others.
   await session.query("SET lock_timeout = '10min'");
+  await session.query('SET kluster.online_rewrites_only = on');
   await session.query(`REINDEX (STAMPS) TABLE CONCURRENTLY ${relationOf(table)}`);
 }
 
