@@ -229,6 +229,21 @@ test.for([
   },
 );
 
+test('each long build of a transaction block has its own job, which ends with its statement', async () => {
+  for (const table of ['early', 'later']) await cluster.create(table);
+  const builder = await cluster.session();
+  await builder.query('SET kluster.long_build_rows = 100; SET kluster.online_rewrites_only = on');
+  await builder.query('BEGIN; CREATE INDEX ON early (n); SAVEPOINT s; CREATE INDEX ON later (n)');
+  expect(await cluster.row('SELECT 1 FROM kluster.table_changes')).toBeUndefined();
+  await builder.query('UPDATE early SET n = 0; ROLLBACK TO s; COMMIT');
+  expect(
+    (await loggedStatements()).filter((text) => /kluster_copy.*(?:early|later)_n_idx/u.test(text)),
+  ).toHaveLength(2);
+  expect(await cluster.row('SELECT count(*)::int FROM early JOIN later USING (n)')).toEqual({ count: 5000 });
+  await expectHealthy(installation.client, 120_000, isIdle);
+  await builder.query('DROP TABLE early, later');
+});
+
 test('a build goes on when the primary is lost while its rows are filled', async () => {
   await cluster.create('filled');
   await (

@@ -124,7 +124,9 @@ has_index_for(const KlusterTableShape *before, Oid whole, const KlusterForeignKe
 			memcmp(before->foreign_keys[i].columns, columns, sizeof(AttrNumber) * key->count) == 0)
 			return true;
 	for (int i = 0; i < before->key_count; i++)
-		if (before->keys[i].name[0] == '$' && strcmp(before->keys[i].name + 1, key->name) == 0)
+		if (before->keys[i].name[0] == '$' && strcmp(before->keys[i].name + 1, key->name) == 0 &&
+			before->keys[i].column_count == key->count &&
+			memcmp(before->keys[i].columns, columns, sizeof(AttrNumber) * key->count) == 0)
 			return true;
 	return !kluster_needs_index(kluster_read_shape(before->relid), &wanted);
 }

@@ -319,6 +319,7 @@ static List *
 long_builds(void)
 {
 	bool is_decided = kluster_is_online() && !kluster_is_rehearsal();
+	bool may_copy = kluster_is_online();
 	List *befores = NIL;
 	ListCell *cell;
 
@@ -327,16 +328,17 @@ long_builds(void)
 		Oid relid = lfirst_oid(cell);
 		KlusterTableShape *before = kluster_shape_at_shards(relid);
 
-		if (before == NULL || get_rel_name(relid) == NULL)
+		if (before == NULL || get_rel_name(relid) == NULL ||
+			(is_decided && !kluster_is_copied_online(relid)) ||
+			!kluster_builds_index(before, kluster_read_shape(relid)))
 			continue;
-		if ((is_decided ? kluster_is_copied_online(relid)
-						: kluster_is_rehearsal() || kluster_keeps_readers_out(relid)) &&
-			kluster_builds_index(before, kluster_read_shape(relid)))
-			befores = lappend(befores, before);
+		befores = lappend(befores, before);
+		may_copy = may_copy || kluster_keeps_readers_out(relid);
 	}
-	return is_decided || kluster_is_long_build(befores, kluster_is_online() ? 1 : KLUSTER_LOCKED_WEIGHT)
-			   ? befores
-			   : NIL;
+	if (is_decided ||
+		(may_copy && kluster_is_long_build(befores, kluster_is_online() ? 1 : KLUSTER_LOCKED_WEIGHT)))
+		return befores;
+	return NIL;
 }
 
 static List *

@@ -32,6 +32,7 @@
 #include "definitions/tables/ddl_moving.h"
 #include "definitions/tables/ddl_swap.h"
 #include "definitions/tables/ddl_track.h"
+#include "read/own_changes.h"
 #include "remote/statements/progress.h"
 #include "table/dump.h"
 #include "table/part.h"
@@ -381,12 +382,13 @@ static void
 serve_or_fail(Online *online, const Stage *stage)
 {
 	if (!serve(online, stage))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("cannot change table \"%s\": its job has not answered for %d seconds",
-						get_rel_name(online->relid), stage->milliseconds / 1000),
-				 errhint(
-					 "Try again. In a transaction block the statement locks the table, and needs no job.")));
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errmsg("cannot change table \"%s\": its job has not answered for %d seconds",
+					get_rel_name(online->relid), stage->milliseconds / 1000),
+			 errhint(
+				 "Try again. With kluster.online_rewrites = off the statement locks the table, and needs no job.")));
 }
 
 /* False if the statement has to do without a job. */
@@ -603,24 +605,26 @@ bool
 kluster_must_build_online(Oid relid, const IndexStmt *statement, bool outermost)
 {
 	bool is_partitioned = get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE;
+	/* A block keeps the lock of the switch until its end, and a global key is checked under it. */
+	bool locks = IsInTransactionBlock(outermost) || (statement->unique && kluster_is_distributed(relid));
 	bool must = true;
 	List *tables;
 	List *places = NIL;
 	ListCell *cell;
 
 	if (statement->concurrent || !kluster_online_rewrites || kluster_long_build_rows < 0 ||
-		(is_partitioned && !statement->relation->inh) ||
+		kluster_is_changing_rows() || (is_partitioned && !statement->relation->inh) ||
 		!object_ownercheck(RelationRelationId, relid, GetUserId()))
 		return false;
 	LockRelationOid(relid, AccessShareLock);
 	tables = is_partitioned ? find_all_inheritors(relid, AccessShareLock, NULL) : list_make1_oid(relid);
 	foreach(cell, tables)
 		if (kluster_is_managed(lfirst_oid(cell)))
+		{
 			places = lappend(places, kluster_read_place(lfirst_oid(cell)));
-	foreach(cell, tables)
-		must = must && !kluster_keeps_readers_out(lfirst_oid(cell));
-	/* A block keeps its earlier locks during the copy, and that of the switch until its end. */
-	must = must && kluster_is_long_build(places, IsInTransactionBlock(outermost) ? KLUSTER_LOCKED_WEIGHT : 1);
+			must = must && !kluster_keeps_readers_out(lfirst_oid(cell));
+		}
+	must = must && kluster_is_long_build(places, locks ? KLUSTER_LOCKED_WEIGHT : 1);
 	foreach(cell, tables)
 		UnlockRelationOid(lfirst_oid(cell), AccessShareLock);
 	return must;
@@ -648,6 +652,8 @@ kluster_try_online(Oid relid, Node *statement, bool outermost, KlusterAlter alte
 	}
 	PG_END_TRY();
 	kluster_close_mailbox(online.mailbox);
+	if (online.is_in_block)
+		kluster_progress_finish();
 	return true;
 }
 

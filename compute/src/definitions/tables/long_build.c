@@ -3,12 +3,11 @@
  */
 #include "postgres.h"
 
-#include "catalog/partition.h"
 #include "miscadmin.h"
-#include "utils/lsyscache.h"
 
 #include "base/compat.h"
 #include "base/ddl_settings.h"
+#include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_swap.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/tables/long_build.h"
@@ -109,6 +108,7 @@ kluster_keeps_readers_out(Oid relid)
 	LOCKTAG tag;
 
 	SET_LOCKTAG_RELATION(tag, MyDatabaseId, relid);
-	return kluster_has_exclusive_lock(relid) || kluster_holds_tag(&tag, RowExclusiveLock) ||
-		   (get_rel_relispartition(relid) && kluster_keeps_readers_out(get_partition_parent(relid, true)));
+	return kluster_has_exclusive_lock(relid) ||
+		   (!kluster_autocommit_before_ddl && kluster_holds_tag(&tag, RowExclusiveLock) &&
+			kluster_is_held_by_branch(kluster_read_place(relid)));
 }

@@ -432,7 +432,7 @@ kluster_append_term_search(StringInfo out, KlusterIndexCodec *codec, const char 
 			append_overlap(out, column, list_make2_int(NOT_COMPUTED, IN_PREDICATE));
 		return;
 	}
-	codec->lacks_estimate = list_length(needs) > 1 && codec->estimator == NULL;
+	codec->lacks_estimate = (list_length(needs) > 1 || codec->doubts_index) && codec->estimator == NULL;
 	needs = rarest_first(codec, needs);
 	appendStringInfoChar(out, '(');
 	kluster_append_signature_filter(out, column, choices_of_crowded(needs));

@@ -218,11 +218,12 @@ kluster_progress_beat(void)
 	const char *failure = kluster_progress_refusal();
 
 	if (failure != NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("cannot change table %s: its job has failed: %s", progress.table, failure),
-				 errhint(
-					 "Try again. In a transaction block the statement locks the table, and needs no job.")));
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errmsg("cannot change table %s: its job has failed: %s", progress.table, failure),
+			 errhint(
+				 "Try again. With kluster.online_rewrites = off the statement locks the table, and needs no job.")));
 }
 
 void
@@ -283,6 +284,12 @@ void
 kluster_progress_withdraw(void)
 {
 	end_row("failed");
+}
+
+void
+kluster_progress_finish(void)
+{
+	end_row("done");
 }
 
 void
