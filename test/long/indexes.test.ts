@@ -192,16 +192,14 @@ const longBuilds = [
   'CREATE INDEX ON % (n)',
   'CREATE INDEX CONCURRENTLY ON % (code DESC, n)',
   'ALTER TABLE % ADD UNIQUE (n, id)',
-  'BEGIN; CREATE INDEX ON % (n, code); CREATE INDEX ON % (md5(code)); COMMIT',
-  'BEGIN; CREATE INDEX ON % (id, n); ROLLBACK',
-  'BEGIN; ALTER TABLE % ADD a int, ADD b int; CREATE UNIQUE INDEX ON % (code); COMMIT',
-  'CREATE UNIQUE INDEX ON % (code, n)',
-  "DO 'BEGIN CREATE INDEX ON % (id, a); END'",
+  'CREATE INDEX ON % (md5(code))',
+  'CREATE UNIQUE INDEX CONCURRENTLY ON % (code)',
+  'CREATE UNIQUE INDEX ON % (code, id)',
+  'ALTER TABLE % ADD a int, ADD b int',
   'ALTER TABLE % ADD FOREIGN KEY (a) REFERENCES small',
   'ALTER TABLE % ADD CONSTRAINT later FOREIGN KEY (b) REFERENCES small NOT VALID',
   'REINDEX (STAMPS) TABLE CONCURRENTLY %',
   'ALTER TABLE % VALIDATE CONSTRAINT later',
-  'REINDEX (STAMPS) TABLE CONCURRENTLY %',
 ];
 
 test.for([
@@ -215,34 +213,22 @@ test.for([
     await session.query('GRANT REFERENCES ON small TO PUBLIC');
     if (parts > 1) await builder.query(`ALTER TABLE ${table} SET (distribute_by = id, partitions = 2)`);
     await builder.query('SET kluster.long_build_rows = 100');
+    await session.query('ALTER DATABASE postgres SET kluster.long_build_rows = 100');
     await cluster.whileWriting(table, async () => {
       for (const statement of longBuilds) await builder.query(statement.replaceAll('%', table));
+      await job('rebuild_indexes');
     });
+    await session.query('ALTER DATABASE postgres RESET kluster.long_build_rows');
     const logged = await loggedStatements();
     const matching = (pattern: string): string[] =>
       logged.filter((text) => new RegExp(pattern, 'u').test(text));
     expect(matching(`ALTER TABLE \\S+${table}.*ADD (UNIQUE )?(KEY|INDEX)`)).toEqual([]);
-    expect(matching(`CREATE TABLE .*kluster_copy.*${table}\\w*_n_idx`)).toHaveLength(11 * parts);
+    expect(matching(`CREATE TABLE .*kluster_copy.*${table}\\w*_n_idx`)).toHaveLength(8 * parts);
     expect(await cluster.leftovers()).toEqual([]);
     await expectRightEntries(session);
     await builder.query(`DROP TABLE ${table}`);
   },
 );
-
-test('each long build of a transaction block has its own job, which ends with its statement', async () => {
-  for (const table of ['early', 'later']) await cluster.create(table);
-  const builder = await cluster.session();
-  await builder.query('SET kluster.long_build_rows = 100; SET kluster.online_rewrites_only = on');
-  await builder.query('BEGIN; CREATE INDEX ON early (n); SAVEPOINT s; CREATE INDEX ON later (n)');
-  expect(await cluster.row('SELECT 1 FROM kluster.table_changes')).toBeUndefined();
-  await builder.query('UPDATE early SET n = 0; ROLLBACK TO s; COMMIT');
-  expect(
-    (await loggedStatements()).filter((text) => /kluster_copy.*(?:early|later)_n_idx/u.test(text)),
-  ).toHaveLength(2);
-  expect(await cluster.row('SELECT count(*)::int FROM early JOIN later USING (n)')).toEqual({ count: 5000 });
-  await expectHealthy(installation.client, 120_000, isIdle);
-  await builder.query('DROP TABLE early, later');
-});
 
 test('a build goes on when the primary is lost while its rows are filled', async () => {
   await cluster.create('filled');
@@ -265,6 +251,8 @@ test('they work on a new shard, in a backup, and in a table that is restored und
   await session.query('CREATE TABLE everywhere (id int PRIMARY KEY, code text) WITH (shard = all)');
   await session.query(`${indexes('everywhere')}; INSERT INTO everywhere SELECT * FROM small`);
   await session.query('CREATE INDEX ON everywhere (code)');
+  await session.query(`ALTER TABLE small ADD words int[]; CREATE INDEX ON small USING gin (words);
+    UPDATE small SET words = ARRAY(SELECT generate_series(id * 1000, id * 1000 + 999)) WHERE id < 3009`);
   await job('add_shards', { shards: '1', nodes: '3' });
   await expectWorking('everywhere');
   await job('manual_backup_cluster');
@@ -278,5 +266,8 @@ test('they work on a new shard, in a backup, and in a table that is restored und
   };
   await runJob(installation, { jobType: 'logical_restore', paras });
   await expectWorking('former');
+  expect((await session.query("SELECT id FROM former WHERE words @> '{3007007}'")).rows).toEqual([
+    { id: 3007 },
+  ]);
   await expectHealthy(installation.client, 60_000, isIdle);
 });

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
 import { startComputeNode } from '../../support/compute-node.ts';
@@ -137,6 +138,14 @@ test('rows with many keys in several indexes can be changed, and are found by ea
   }
 });
 
+test('the signature of a long document is the one that shards have stored', async () => {
+  await session.query(`CREATE TABLE signed WITH (shard = 1) AS SELECT 1 AS id, ARRAY(SELECT generate_series(1, 1000)) AS words;
+    CREATE INDEX ON signed USING gin (words)`);
+  const stored = JSON.stringify(await contents('signed', 'terms'));
+  expect(stored).toContain('[3, 17, 17, -191823610, -532189434, ');
+  expect(createHash('md5').update(stored).digest('hex')).toBe('de8aca2dc796baeb83f3cc7ea13759b4');
+});
+
 test('the shard returns few long documents that lack a key, and scans a table that has many', async () => {
   await session.query(`CREATE TABLE essay (id int PRIMARY KEY, words int[]) WITH (shard = 1);
     CREATE INDEX ON essay USING gin (words)`);
@@ -157,9 +166,11 @@ test('the shard returns few long documents that lack a key, and scans a table th
           `words @> '{${String(id * 1001)}, ${String(id * 1007)}}' OR words && '{-1, 49999}'`,
         ),
       ).toEqual([-1, id, 49]);
-    const { rows } = await session.query("EXPLAIN ANALYZE SELECT id FROM essay WHERE words @> '{7007}'");
+    const { rows } = await session.query(
+      "EXPLAIN (ANALYZE, FORMAT JSON) SELECT id FROM essay WHERE words @> '{7007}'",
+    );
     const shown = (label: string) =>
-      Number(new RegExp(`${label}: (\\d+)`, 'u').exec(JSON.stringify(rows))?.[1] ?? 0);
+      Number(new RegExp(`"${label}":(\\d+)`, 'u').exec(JSON.stringify(rows))?.[1] ?? expect.fail(label));
     expect(shown('Rows Removed by Filter')).toBeLessThan(to / 5);
     expect(shown('Shard Rows Read') >= to + 400).toBe(scans);
   }

@@ -205,7 +205,7 @@ it('a long build asks for a copy of the table only if a replica would repeat it'
   await session.query('CREATE INDEX ON parts_2 (id)');
 });
 
-it('a long build under a lock copies the table, and a foreign key leaves its index to the manager', async () => {
+it('a long build in a block lets others read, and a foreign key leaves its index to the manager', async () => {
   const server = node.shards[1] ?? expect.fail('no such shard');
   const session = await node.session();
   await session.query(`CREATE TABLE tall WITH (shard = 2) AS SELECT 1 AS a, 2000 AS b, 1 AS c;
@@ -213,7 +213,9 @@ it('a long build under a lock copies the table, and a foreign key leaves its ind
   const notices: unknown[] = [];
   session.on('notice', ({ message }) => notices.push(message));
   await moveShard(server, [2, 3]);
-  await session.query('BEGIN; LOCK tall; CREATE UNIQUE INDEX ON tall (a); COMMIT');
+  await session.query('BEGIN; CREATE UNIQUE INDEX ON tall (a)');
+  expect((await (await node.session()).query('SELECT a FROM tall')).rows).toEqual([{ a: 1 }]);
+  await session.query('COMMIT');
   await expect(session.query('INSERT INTO tall VALUES (1)')).rejects.toMatchObject({ code: '23505' });
   await expect(
     session.query('ALTER TABLE tall ADD FOREIGN KEY (c) REFERENCES parts_2'),
@@ -222,7 +224,10 @@ it('a long build under a lock copies the table, and a foreign key leaves its ind
   const indexes = await session.query('SELECT kluster.query_on_shard(2, $1)', [
     "SHOW INDEX FROM `postgres_$$_public`.tall WHERE Column_name = 'b'",
   ]);
-  expect([notices, indexes.rows]).toEqual([['table "tall" is locked while its rows are copied'], []]);
+  expect([notices, indexes.rows]).toEqual([
+    ['a failover must wait while the replicas repeat the build of an index on table "tall"'],
+    [],
+  ]);
   await session.query('DROP TABLE tall');
 });
 

@@ -2,6 +2,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { binaryLogs } from '../../../src/base/engines/mysql/replication/binary-logs.ts';
+import { textOf } from '../../../src/base/engines/sql.ts';
 import { readPastMoves } from '../../../src/features/backups/missions/restore/past-shards.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 
@@ -79,6 +81,27 @@ afterEach(async () => {
   for (const client of sessions.splice(0)) await client.end();
 });
 afterAll(() => ground?.close());
+
+it('a long build reaches the standby as a copy in small transactions', async () => {
+  await ground.sql(
+    primary,
+    'CREATE TABLE tall AS SELECT generate_series(1, 5000) AS n; ANALYZE tall',
+    'SET kluster.long_build_rows = 0; SET kluster.small_table_rows = 0',
+    'CREATE INDEX tall_n ON tall (n)',
+    'INSERT INTO tall VALUES (7)',
+  );
+  await expectSame('SELECT count(*) FROM tall WHERE n = 7');
+  const texts: string[] = [];
+  for (const shard of (await ground.probe.cluster(standby)).shards)
+    await ground.probe.onStorage(shard.primary, async (mysql) => {
+      for (const { name } of await binaryLogs(mysql))
+        for (const event of await mysql.query(`SHOW BINLOG EVENTS IN '${name}'`))
+          texts.push(textOf(event, 'Info'));
+    });
+  expect(texts.filter((text) => text.includes('tall_n'))).toEqual([
+    expect.stringMatching(/CREATE TABLE .*kluster_copy/u),
+  ]);
+});
 
 it("has the primary's roles, databases and materialized views", async () => {
   await expectSame('SELECT current_user, * FROM total');

@@ -157,7 +157,6 @@ kluster_postpones_index(Relation relation, const KlusterForeignKeyEntry *key)
 			befores = foreach_delete_current(befores, cell);
 	return kluster_follows_new_rule(psprintf("long build for %s of %s", key->name,
 											 kluster_quoted_name(relid)),
-
 									kluster_is_long_build(befores, 1));
 }
 

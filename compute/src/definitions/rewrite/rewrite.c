@@ -319,7 +319,6 @@ static List *
 long_builds(void)
 {
 	bool is_decided = kluster_is_online() && !kluster_is_rehearsal();
-	bool may_copy = kluster_is_online();
 	List *befores = NIL;
 	ListCell *cell;
 
@@ -333,12 +332,8 @@ long_builds(void)
 			!kluster_builds_index(before, kluster_read_shape(relid)))
 			continue;
 		befores = lappend(befores, before);
-		may_copy = may_copy || kluster_keeps_readers_out(relid);
 	}
-	if (is_decided ||
-		(may_copy && kluster_is_long_build(befores, kluster_is_online() ? 1 : KLUSTER_LOCKED_WEIGHT)))
-		return befores;
-	return NIL;
+	return is_decided || kluster_is_long_build(befores, 1) ? befores : NIL;
 }
 
 static List *
@@ -347,7 +342,7 @@ plan_rewrites(const List *known)
 	List *rewrites = NIL;
 	List *counters = NIL;
 	List *moving = NIL;
-	List *building = long_builds();
+	List *building = kluster_is_online() ? long_builds() : NIL;
 	const ListCell *cell;
 
 	foreach(cell, known)
@@ -369,14 +364,6 @@ plan_rewrites(const List *known)
 		if (rewrite != NULL)
 			rewrites = lappend(rewrites, rewrite);
 	}
-	if (building != NIL && rewrites != NIL && !kluster_is_online())
-		ereport(
-			NOTICE,
-			(errmsg("table \"%s\" is locked while its rows are copied",
-					((const KlusterRewrite *) linitial(rewrites))->label),
-			 errdetail("A failover would have to wait for an index that is built with one statement."),
-			 errhint(
-				 "CREATE INDEX CONCURRENTLY lets others go on. With kluster.long_build_rows = -1 the lock is shorter.")));
 	foreach(cell, moving)
 		rewrites = list_concat(rewrites, plan_moves(lfirst_oid(cell), known, &counters));
 	return rewrites;
@@ -441,19 +428,29 @@ void
 kluster_rewrite_outgrown_tables(void)
 {
 	List *known = NIL;
-	List *building;
 	ListCell *cell;
 
 	kluster_review_overflows();
-	building = kluster_is_online() ? NIL : long_builds();
 	foreach(cell, kluster_tracked_tables())
 	{
 		const KlusterTableShape *before = kluster_shape_at_shards(lfirst_oid(cell));
 
-		if (before != NULL && get_rel_name(before->relid) != NULL &&
-			(is_outgrown(before) || list_member_ptr(building, before)))
+		if (before != NULL && get_rel_name(before->relid) != NULL && is_outgrown(before))
 			known = lappend(known, linitial(kluster_known_of_rows(before->relid)));
 	}
 	if (known != NIL)
 		kluster_rewrite_tables(known);
+}
+
+void
+kluster_announce_long_builds(void)
+{
+	List *befores = kluster_is_online() ? NIL : long_builds();
+
+	if (befores != NIL)
+		ereport(
+			NOTICE,
+			(errmsg("a failover must wait while the replicas repeat the build of an index on table \"%s\"",
+					get_rel_name(((const KlusterTableShape *) linitial(befores))->relid)),
+			 errhint("CREATE INDEX CONCURRENTLY avoids this.")));
 }

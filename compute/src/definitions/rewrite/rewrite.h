@@ -26,11 +26,11 @@
  */
 extern void kluster_rewrite_tables(const List *known);
 
-/*
- * The same for all changed tables that cannot keep their layers (ddl_layer.h) or their stand-ins (ddl_overflow.h), as after CREATE UNIQUE
- * INDEX, or that are too large for a build (long_build.h).
- */
+/* The same for all changed tables that cannot keep their layers (ddl_layer.h) or their stand-ins (ddl_overflow.h), as after CREATE UNIQUE INDEX. */
 extern void kluster_rewrite_outgrown_tables(void);
+
+/* Call it after the rewrites of a statement: sends a notice if the shards are left with a long build (long_build.h). */
+extern void kluster_announce_long_builds(void);
 
 /*
  * Takes the rows of a table into other MySQL tables (rewrite_spread.h). `former`: the shapes of the table or of its parts before the

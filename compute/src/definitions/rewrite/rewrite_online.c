@@ -19,7 +19,9 @@
 #include "base/ddl_settings.h"
 #include "cluster/locks/table_locks.h"
 #include "constraints/violation.h"
+#include "definitions/distribution/new_types.h"
 #include "definitions/distribution/request.h"
+#include "definitions/distribution/stored_key.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_turn.h"
 #include "definitions/rewrite/rewrite_attempt.h"
@@ -32,7 +34,6 @@
 #include "definitions/tables/ddl_moving.h"
 #include "definitions/tables/ddl_swap.h"
 #include "definitions/tables/ddl_track.h"
-#include "read/own_changes.h"
 #include "remote/statements/progress.h"
 #include "table/dump.h"
 #include "table/part.h"
@@ -65,7 +66,6 @@ typedef struct Online
 	Node *statement;
 	KlusterAlter alter;
 	LOCKMODE mode; /* of the lock for its last step */
-	bool is_in_block;
 	bool is_rehearsal;
 	bool is_rehearsed;
 	List *rewrites;
@@ -188,11 +188,9 @@ begin_attempt(Online *online)
 static void
 accept_delay(const Online *online, ErrorData *error)
 {
-	/* A block may hold what the others wait for, and such short waits are not examined for deadlocks. */
-	int limit = LockTimeout == 0 && online->is_in_block ? kluster_ddl_lock_timeout * 1000 : LockTimeout;
-
 	if (error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE ||
-		(limit > 0 && TimestampDifferenceExceeds(online->first_attempt, GetCurrentTimestamp(), limit)))
+		(LockTimeout > 0 &&
+		 TimestampDifferenceExceeds(online->first_attempt, GetCurrentTimestamp(), LockTimeout)))
 		ReThrowError(error);
 	FreeErrorData(error);
 	if (online->mailbox != NULL)
@@ -595,36 +593,50 @@ kluster_may_go_online(Oid relid, const Node *statement, bool outermost)
 	if (IsA(statement, AlterTableStmt) && kluster_restores_dump() &&
 		(kluster_is_distributed(relid) || OidIsValid(kluster_table_of_part(relid))))
 		return false;
-	/* CREATE INDEX is concurrent in a block only by kluster_must_build_online(). */
-	return !kluster_replaying() && kluster_online_rewrites &&
-		   (IsA(statement, IndexStmt) || !IsInTransactionBlock(outermost)) && may_rewrite(statement) &&
-		   object_ownercheck(RelationRelationId, relid, GetUserId()) && is_large(relid, statement);
+	return !kluster_replaying() && kluster_online_rewrites && !IsInTransactionBlock(outermost) &&
+		   may_rewrite(statement) && object_ownercheck(RelationRelationId, relid, GetUserId()) &&
+		   is_large(relid, statement);
+}
+
+/* Readers would wait for its check, under the lock of the switch. */
+static bool
+may_be_global_key(Oid relid, const IndexStmt *statement)
+{
+	Bitmapset *covered = NULL;
+	const ListCell *cell;
+
+	if (!statement->unique || !kluster_is_distributed(relid))
+		return false;
+	foreach(cell, statement->indexParams)
+	{
+		const char *column = lfirst_node(IndexElem, cell)->name;
+
+		if (column != NULL && kluster_is_distribution_column(list_make1_oid(relid), column))
+			covered = bms_add_member(covered, get_attnum(relid, column));
+	}
+	return bms_num_members(covered) < kluster_read_key(relid)->count;
 }
 
 bool
 kluster_must_build_online(Oid relid, const IndexStmt *statement, bool outermost)
 {
 	bool is_partitioned = get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE;
-	/* A block keeps the lock of the switch until its end, and a global key is checked under it. */
-	bool locks = IsInTransactionBlock(outermost) || (statement->unique && kluster_is_distributed(relid));
-	bool must = true;
+	bool must;
 	List *tables;
 	List *places = NIL;
 	ListCell *cell;
 
 	if (statement->concurrent || !kluster_online_rewrites || kluster_long_build_rows < 0 ||
-		kluster_is_changing_rows() || (is_partitioned && !statement->relation->inh) ||
+		IsInTransactionBlock(outermost) || may_be_global_key(relid, statement) ||
+		(is_partitioned && !statement->relation->inh) ||
 		!object_ownercheck(RelationRelationId, relid, GetUserId()))
 		return false;
 	LockRelationOid(relid, AccessShareLock);
 	tables = is_partitioned ? find_all_inheritors(relid, AccessShareLock, NULL) : list_make1_oid(relid);
 	foreach(cell, tables)
 		if (kluster_is_managed(lfirst_oid(cell)))
-		{
 			places = lappend(places, kluster_read_place(lfirst_oid(cell)));
-			must = must && !kluster_keeps_readers_out(lfirst_oid(cell));
-		}
-	must = must && kluster_is_long_build(places, locks ? KLUSTER_LOCKED_WEIGHT : 1);
+	must = kluster_is_long_build(places, 1);
 	foreach(cell, tables)
 		UnlockRelationOid(lfirst_oid(cell), AccessShareLock);
 	return must;
@@ -633,11 +645,7 @@ kluster_must_build_online(Oid relid, const IndexStmt *statement, bool outermost)
 bool
 kluster_try_online(Oid relid, Node *statement, bool outermost, KlusterAlter alter)
 {
-	Online online = {.relid = relid,
-					 .statement = statement,
-					 .alter = alter,
-					 .mode = AccessExclusiveLock,
-					 .is_in_block = IsInTransactionBlock(outermost)};
+	Online online = {.relid = relid, .statement = statement, .alter = alter, .mode = AccessExclusiveLock};
 
 	if (!kluster_may_go_online(relid, statement, outermost) || !prepare(&online))
 		return false;
@@ -652,8 +660,6 @@ kluster_try_online(Oid relid, Node *statement, bool outermost, KlusterAlter alte
 	}
 	PG_END_TRY();
 	kluster_close_mailbox(online.mailbox);
-	if (online.is_in_block)
-		kluster_progress_finish();
 	return true;
 }
 

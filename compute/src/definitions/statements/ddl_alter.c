@@ -906,6 +906,7 @@ finish(Alteration *alteration)
 		kluster_review_keys(lfirst_oid(cell));
 	kluster_rewrite_tables(alteration->known);
 	kluster_rewrite_outgrown_tables();
+	kluster_announce_long_builds();
 	/*
 	 * New columns must exist on the shards before rows are checked. Later they could not be added in some
 	 * isolation levels, because the table was read.

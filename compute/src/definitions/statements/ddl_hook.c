@@ -229,7 +229,10 @@ define_and_log(const KlusterCall *call)
 			kluster_lock_dependencies(call->planned->utilityStmt, &entry);
 		kluster_spread_locks();
 		if (outermost)
+		{
 			kluster_rewrite_outgrown_tables();
+			kluster_announce_long_builds();
+		}
 	}
 	PG_CATCH();
 	{

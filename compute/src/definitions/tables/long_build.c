@@ -3,13 +3,8 @@
  */
 #include "postgres.h"
 
-#include "miscadmin.h"
-
-#include "base/compat.h"
 #include "base/ddl_settings.h"
-#include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_swap.h"
-#include "definitions/tables/ddl_track.h"
 #include "definitions/tables/long_build.h"
 #include "definitions/tables/table_size.h"
 #include "index/index_column.h"
@@ -100,15 +95,4 @@ kluster_is_long_build(const List *places, double weight)
 	foreach(place, places)
 		is_long = is_long && !kluster_has_shard_triggers(lfirst(place));
 	return is_long;
-}
-
-bool
-kluster_keeps_readers_out(Oid relid)
-{
-	LOCKTAG tag;
-
-	SET_LOCKTAG_RELATION(tag, MyDatabaseId, relid);
-	return kluster_has_exclusive_lock(relid) ||
-		   (!kluster_autocommit_before_ddl && kluster_holds_tag(&tag, RowExclusiveLock) &&
-			kluster_is_held_by_branch(kluster_read_place(relid)));
 }

@@ -287,12 +287,6 @@ kluster_progress_withdraw(void)
 }
 
 void
-kluster_progress_finish(void)
-{
-	end_row("done");
-}
-
-void
 kluster_progress_end_statement(void)
 {
 	if (progress.mailbox == 0)

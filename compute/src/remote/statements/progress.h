@@ -43,9 +43,6 @@ extern char *kluster_progress_refusal(void);
 /* Ends the row of a request that the statement does without. */
 extern void kluster_progress_withdraw(void);
 
-/* Ends the row of a request that has succeeded, if other statements can follow before the commit. */
-extern void kluster_progress_finish(void);
-
 /* Call it at the end of each statement that has succeeded. The row of a request stays until the commit. */
 extern void kluster_progress_end_statement(void);
 
