@@ -149,6 +149,8 @@ test('they work after a move of files, a move of rows, and a move back', async (
   await session.query("ALTER TABLE item ADD ballast text; UPDATE item SET ballast = repeat('x', 2000)");
   await session.query('CREATE TABLE small (id int PRIMARY KEY, code text)');
   await session.query(`${indexes('small')}; INSERT INTO small SELECT id, code FROM item WHERE id > 3000`);
+  await session.query(`ALTER TABLE small ADD words int[]; CREATE INDEX ON small USING gin (words);
+    UPDATE small SET words = ARRAY(SELECT generate_series(id * 1000, id * 1000 + 999)) WHERE id < 3009`);
   await job('manual_backup_cluster');
   const move = async (table: string, dropsOld = '0') => {
     const from = await shardOf(table);
@@ -251,8 +253,6 @@ test('they work on a new shard, in a backup, and in a table that is restored und
   await session.query('CREATE TABLE everywhere (id int PRIMARY KEY, code text) WITH (shard = all)');
   await session.query(`${indexes('everywhere')}; INSERT INTO everywhere SELECT * FROM small`);
   await session.query('CREATE INDEX ON everywhere (code)');
-  await session.query(`ALTER TABLE small ADD words int[]; CREATE INDEX ON small USING gin (words);
-    UPDATE small SET words = ARRAY(SELECT generate_series(id * 1000, id * 1000 + 999)) WHERE id < 3009`);
   await job('add_shards', { shards: '1', nodes: '3' });
   await expectWorking('everywhere');
   await job('manual_backup_cluster');
