@@ -6,6 +6,11 @@ GRANT EXECUTE ON FUNCTION kluster.listed_kind(oid, "char") TO PUBLIC;
 COMMENT ON FUNCTION kluster.listed_kind(oid, "char") IS
 	'What lists of tables read as pg_class.relkind: a distributed table is an ordinary one.';
 
+CREATE FUNCTION kluster.shown_pages(relation oid, pages integer) RETURNS integer
+	AS 'MODULE_PATHNAME', 'kluster_shown_pages' LANGUAGE C STRICT STABLE PARALLEL SAFE;
+GRANT EXECUTE ON FUNCTION kluster.shown_pages(oid, integer) TO PUBLIC;
+COMMENT ON FUNCTION kluster.shown_pages(oid, integer) IS 'What queries read as pg_class.relpages.';
+
 CREATE FUNCTION kluster.listed_children(relation oid, has_children boolean) RETURNS boolean
 	AS 'MODULE_PATHNAME', 'kluster_listed_children' LANGUAGE C STRICT STABLE PARALLEL SAFE;
 CREATE FUNCTION kluster.is_listed(classid oid, objid oid, wished_parts integer, names text) RETURNS boolean

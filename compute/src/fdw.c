@@ -17,6 +17,7 @@
 #include "read/relation.h"
 #include "read/row_identity.h"
 #include "read/scan.h"
+#include "write/merge/merge_plan.h"
 
 PG_FUNCTION_INFO_V1(kluster_fdw_handler);
 
@@ -25,6 +26,13 @@ get_paths(PlannerInfo *root, RelOptInfo *rel, Oid relation)
 {
 	kluster_get_paths(root, rel, relation);
 	kluster_share_round_trips(root, rel);
+}
+
+static void
+begin_modify(ModifyTableState *state, ResultRelInfo *target, List *private, int subplan, int flags)
+{
+	kluster_restore_merge(state, target, flags);
+	kluster_begin_modify(state, target, private, subplan, flags);
 }
 
 Datum
@@ -47,7 +55,7 @@ kluster_fdw_handler(PG_FUNCTION_ARGS)
 
 	routine->AddForeignUpdateTargets = kluster_add_row_identity;
 	routine->PlanForeignModify = kluster_plan_modify;
-	routine->BeginForeignModify = kluster_begin_modify;
+	routine->BeginForeignModify = begin_modify;
 	routine->BeginForeignInsert = kluster_begin_insert;
 	routine->ExecForeignInsert = kluster_insert;
 	routine->ExecForeignBatchInsert = kluster_insert_batch;

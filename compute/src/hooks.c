@@ -76,6 +76,7 @@
 #include "large_objects/object_statements.h"
 #include "large_objects/shown_objects.h"
 #include "read/calls.h"
+#include "read/ctid_range.h"
 #include "read/cursor.h"
 #include "read/expressions/risk.h"
 #include "read/expressions/term.h"
@@ -89,6 +90,7 @@
 #include "read/partitions/combine.h"
 #include "read/siblings/siblings.h"
 #include "read/routing/placeholder.h"
+#include "read/row_identity.h"
 #include "read/row_security.h"
 #include "read/scan.h"
 #include "read/snapshot_scan.h"
@@ -111,6 +113,9 @@
 #include "topology/closure.h"
 #include "topology/freshness.h"
 #include "topology/topology.h"
+#include "write/merge/matched_rows.h"
+#include "write/merge/merge_plan.h"
+#include "write/merge/merge_target.h"
 #include "write/modify.h"
 #include "write/modify_state.h"
 #include "write/pending.h"
@@ -174,6 +179,7 @@ authenticated(Port *port, int status)
 static void
 analyzed(ParseState *state, Query *query, JumbleState *jumble)
 {
+	kluster_end_merge_disguise();
 	/* pg_stat_statements, which calls this first, would look for the constants again and overrun its buffer. It skips a query without an id. */
 	if (kluster_may_read_otherwise(state->p_sourcetext, query->stmt_location, query->stmt_len))
 		query->queryId = 0;
@@ -214,6 +220,7 @@ plan_once(Query *query, const char *text, int options, ParamListInfo parameters)
 	int dump_level;
 	PlannedStmt *planned;
 
+	kluster_end_merge_disguise();
 	query = kluster_loading_query(query);
 
 	/* First, because policies add expressions and subqueries, which the other steps must see. */
@@ -221,6 +228,8 @@ plan_once(Query *query, const char *text, int options, ParamListInfo parameters)
 
 	/* After the policies, whose subqueries can have ONLY too. */
 	kluster_read_whole_tables(query);
+	/* After that step, so that it finds the parts of a table with ONLY. */
+	kluster_place_rows_in_first_page(query);
 
 	/* Learns the options of pg_dump from the query. They decide what the next step shows. */
 	dump_level = kluster_begin_dump_plan(query, text);
@@ -262,6 +271,7 @@ describe_table(PlannerInfo *root, Oid relid, bool has_children, RelOptInfo *rel)
 		other_relation_info(root, relid, has_children, rel);
 	if (!has_children)
 		kluster_describe_unique_indexes(root, relid, rel);
+	kluster_add_merge_identity(root, rel->relid, relid);
 }
 
 static void
@@ -288,6 +298,8 @@ add_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input, R
 	if (other_upper_paths != NULL)
 		other_upper_paths(root, stage, input, output, extra);
 	kluster_get_spread_upper_paths(root, stage, input, output, extra);
+	if (stage == UPPERREL_FINAL)
+		kluster_admit_merge_paths(root, output);
 }
 
 /* The planner asks this before it inlines a function. */
@@ -378,6 +390,7 @@ start_plan(QueryDesc *query, int flags)
 	/* After these two, whose scans have requests of their own. */
 	kluster_find_siblings(query);
 	kluster_start_writer(query, calls);
+	kluster_take_matched_rows(query, calls);
 	kluster_start_cursor(query, calls);
 	has_opened_cursor |= kluster_opens_cursor();
 }
@@ -410,6 +423,7 @@ start_executor(QueryDesc *query, int flags)
 {
 	bool is_outermost = kluster_track_start(query);
 
+	kluster_end_merge_disguise();
 	kluster_end_loan_for_query();
 	TRACKED(is_outermost, start_query(query, flags, is_outermost));
 }
@@ -470,6 +484,7 @@ run_utility(PlannedStmt *planned, const char *source, bool read_only, ProcessUti
 	KlusterLocalDraws draws;
 	Oid copied;
 
+	kluster_end_merge_disguise();
 	if (vacuums)
 		kluster_refuse_nested_vacuum(castNode(VacuumStmt, statement));
 	kluster_permit_utility(statement);
@@ -546,6 +561,8 @@ access_object(ObjectAccessType access, Oid class, Oid object, int column, void *
 		other_access(access, class, object, column, argument);
 	if (class == RelationRelationId && column == 0 && (access == OAT_DROP || access == OAT_TRUNCATE))
 		kluster_refuse_with_pending(object, access == OAT_DROP ? "DROP TABLE" : "TRUNCATE");
+	/* The body of a function is analyzed without the hook for that. */
+	kluster_end_merge_disguise();
 	kluster_track_access(access, class, object, column);
 	kluster_note_for_statistics(access, class, object, column);
 	if (access == OAT_POST_CREATE || access == OAT_POST_ALTER)
@@ -721,11 +738,14 @@ after_prepare(void)
 static void
 at_transaction_event(XactEvent event, void *argument)
 {
+	kluster_end_merge_disguise();
 	kluster_forget_dump_options();
 	has_opened_cursor = false;
 	switch (event)
 	{
 		case XACT_EVENT_PRE_COMMIT:
+			/* The transaction in which a process connects is its only event before the first statement. */
+			kluster_watch_merge_targets();
 			kluster_track_commit();
 			before_commit();
 			break;
@@ -752,6 +772,7 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 {
 	int level = GetCurrentTransactionNestLevel();
 
+	kluster_end_merge_disguise();
 	if (event == SUBXACT_EVENT_COMMIT_SUB)
 	{
 		/* Each step only gives what it has recorded to the parent, so their order does not matter. */

@@ -53,6 +53,7 @@ const reasons: Reasons = [
       'collate.icu.utf8': [650, 681, 892, 897],
       insert: [349, 584],
       join: [457],
+      merge: [1037],
       truncate: [231],
       updatable_views: [1326],
     },
@@ -68,6 +69,8 @@ const reasons: Reasons = [
       inherit: [228],
       // Their publications were refused.
       publication: [138, 145, 494, 715, 965, 989, 990, 1006, 1007, 1057],
+      // Its rule was refused.
+      rules: [896],
       triggers: [520],
     },
   ],

@@ -783,4 +783,20 @@ kluster_parameter_with_flag(const char *name)
 #define kluster_has_new_file(relation) ((relation)->rd_firstRelfilenodeSubid != InvalidSubTransactionId)
 #endif
 
+/* The MergeActionStates of a target for WHEN MATCHED; and whether a MergeAction is for WHEN NOT MATCHED BY SOURCE. */
+#if PG_VERSION_NUM >= 170000
+#define KLUSTER_MATCHED_ACTIONS(target) ((target)->ri_MergeActions[MERGE_WHEN_MATCHED])
+#define KLUSTER_IS_BY_SOURCE(action) ((action)->matchKind == MERGE_WHEN_NOT_MATCHED_BY_SOURCE)
+#else
+#define KLUSTER_MATCHED_ACTIONS(target) ((target)->ri_matchedMergeAction)
+#define KLUSTER_IS_BY_SOURCE(action) ((void) (action), false)
+#endif
+
+/* PostgreSQL 15 has one list of generated columns for new and for updated rows, which the first row would decide. */
+#if PG_VERSION_NUM >= 160000
+#define KLUSTER_PREPARE_ALL_GENERATED(target, estate) ((void) 0)
+#else
+#define KLUSTER_PREPARE_ALL_GENERATED(target, estate) ExecInitStoredGenerated(target, estate, CMD_MERGE)
+#endif
+
 #endif

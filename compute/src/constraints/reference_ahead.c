@@ -52,7 +52,7 @@ kluster_probe_ahead(KlusterKeyLog *log)
 	kluster_run_probe(probe);
 }
 
-/* Changes at the other end, or of another part of the statement, may not be on their shards yet. */
+/* Changes at the other end, or of another part or action of the statement, may not be on their shards yet. */
 static bool
 may_ride(const KlusterKeyLog *log)
 {
@@ -61,7 +61,7 @@ may_ride(const KlusterKeyLog *log)
 
 	return !log->has_ridden && log->count <= MOST_RIDING_CHANGES && needs_probe(log) &&
 		   !statement->has_changes[!log->reference->at_referenced] &&
-		   (planned == NULL || !planned->hasModifyingCTE);
+		   (planned == NULL || (!planned->hasModifyingCTE && planned->commandType != CMD_MERGE));
 }
 
 KlusterRider *

@@ -106,8 +106,10 @@ count_in_checks(Relation table)
 static bool
 count_in_plan(PlanState *node, void *context)
 {
-	if (IsA(node, ModifyTableState) && ((ModifyTableState *) node)->operation == CMD_INSERT)
-		count_in_checks(((ModifyTableState *) node)->resultRelInfo->ri_RelationDesc);
+	if (IsA(node, ModifyTableState) &&
+		(((ModifyTableState *) node)->operation == CMD_INSERT ||
+		 (((ModifyTableState *) node)->mt_merge_subcommands & MERGE_INSERT) != 0))
+		count_in_checks(((ModifyTableState *) node)->rootResultRelInfo->ri_RelationDesc);
 	if (IsA(node, ValuesScanState))
 		(void) count_in_expression((Node *) ((ValuesScan *) node->plan)->values_lists, NULL);
 	return planstate_tree_walker(node, count_in_plan, NULL);

@@ -220,8 +220,10 @@ connection_of(KlusterScan *scan, KlusterAccess access)
 	if (access == KLUSTER_READ && shares_snapshots(estate) && kluster_snapshot_aside(shard) != NULL &&
 		reads_committed_tables(scan))
 		return kluster_snapshot_aside(shard);
-	/* Scans that lock need the newest rows, and their statements skip those that they have changed. */
-	if (access == KLUSTER_READ && (scan->candidates == NULL || has_committed_candidates(scan)) &&
+	/* Scans that lock need the newest rows, and their statements skip those that they have changed. A MERGE would match other rows. */
+	if (access == KLUSTER_READ &&
+		(scan->candidates == NULL || has_committed_candidates(scan) ||
+		 estate->es_plannedstmt->commandType == CMD_MERGE) &&
 		kluster_must_read_outside(scan->relids, estate->es_snapshot->curcid))
 		return kluster_ddl_connection(shard);
 	if (access == KLUSTER_READ && shares_snapshots(estate))

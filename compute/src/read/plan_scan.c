@@ -19,6 +19,7 @@
 
 #include "base/compat.h"
 #include "read/aggregate_result.h"
+#include "read/ctid_range.h"
 #include "read/deparse.h"
 #include "read/indexes/index_only.h"
 #include "read/indexes/portion_plan.h"
@@ -244,6 +245,7 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath
 		.limit = path->fdw_private == NIL ? NULL : linitial(path->fdw_private),
 	};
 	List *local = NIL;
+	List *rechecked = NIL;
 	List *scan_targets = NIL;
 	List *candidates = NIL;
 	const KlusterRoute *route = list_length(path->fdw_private) > 1 ? lsecond(path->fdw_private) : NULL;
@@ -271,6 +273,8 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath
 			candidates = kluster_plan_candidates(root, &select, route, local);
 		is_lookup = select.locking == NULL && !locks_later && portions == NIL && select.limit == NULL &&
 					kluster_is_lookup(rel, relation, clauses);
+		rechecked = info->subqueries == NIL ? select.where : NIL;
+		select.where = list_concat_copy(select.where, kluster_row_number_bounds(root, rel, local));
 	}
 	else if (info->below != NULL)
 	{
@@ -309,6 +313,6 @@ kluster_get_plan(PlannerInfo *root, RelOptInfo *owner, Oid relation, ForeignPath
 	private = lappend(private, makeInteger(of_table && kluster_is_by_unique_key(rel, route) &&
 										   kluster_has_table_key(root, rel)));
 	return make_foreignscan(targets, local, of_table ? rel->relid : 0,
-							list_concat(text.expressions, for_portions), private, scan_targets,
-							of_table && info->subqueries == NIL ? select.where : NIL, outer);
+							list_concat(text.expressions, for_portions), private, scan_targets, rechecked,
+							outer);
 }

@@ -63,8 +63,7 @@ kluster_is_locked(PlannerInfo *root, Relids own)
 {
 	ListCell *cell;
 
-	if ((root->parse->commandType == CMD_UPDATE || root->parse->commandType == CMD_DELETE) &&
-		bms_overlap(root->all_result_relids, own))
+	if (root->parse->commandType != CMD_INSERT && bms_overlap(root->all_result_relids, own))
 		return true;
 	foreach(cell, root->rowMarks)
 	{

@@ -14,12 +14,14 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/assertion.h"
 #include "base/quote.h"
 #include "read/calls.h"
 #include "read/locking/locker.h"
 #include "read/row_identity.h"
 #include "table/keys/overflow.h"
 #include "table/table_keys.h"
+#include "table/table_shape.h"
 
 static const char *const row_number_name = "kluster_row_number";
 static const char *const whole_row_name = "wholerow";
@@ -27,10 +29,12 @@ static const char *const whole_row_name = "wholerow";
 void
 kluster_set_row_number(ItemPointer row, uint64 number)
 {
-	if (number >> 48 != 0)
+	uint64 page = number == 0 ? 0 : (number - 1) / KLUSTER_ROWS_OF_CTID_PAGE;
+
+	if (page > MaxBlockNumber)
 		ereport(ERROR, (errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 						errmsg("the number of a row is too large: " UINT64_FORMAT, number)));
-	ItemPointerSet(row, (BlockNumber) (number >> 16), (OffsetNumber) (number & 0xffff));
+	ItemPointerSet(row, (BlockNumber) page, (OffsetNumber) (number - page * KLUSTER_ROWS_OF_CTID_PAGE));
 }
 
 /*
@@ -81,7 +85,7 @@ kluster_add_row_identity(PlannerInfo *root, Index table, RangeTblEntry *entry, R
 	Bitmapset *keys = kluster_key_columns(id);
 	int key = -1;
 
-	/* PostgreSQL refuses it for foreign partitions, but only after this call. */
+	/* It has the next function, because PostgreSQL 15 does not call this one for it. */
 	if (root->parse->commandType == CMD_MERGE)
 		return;
 	while ((key = bms_next_member(keys, key)) >= 0)
@@ -102,6 +106,19 @@ kluster_add_row_identity(PlannerInfo *root, Index table, RangeTblEntry *entry, R
 		  kluster_keys_to(id) != NIL || kluster_runs_code_first(root))))
 		add_row_identity_var(root, makeVar(table, InvalidAttrNumber, RECORDOID, -1, InvalidOid, 0), table,
 							 whole_row_name);
+}
+
+/* The keys are taken from the whole row: since PostgreSQL 16, no column can identify a row across an outer join. */
+void
+kluster_add_merge_identity(PlannerInfo *root, Index table, Oid relid)
+{
+	if (root->parse->commandType != CMD_MERGE || !bms_is_member(table, root->leaf_result_relids) ||
+		!kluster_is_managed(relid))
+		return;
+	add_row_identity_var(root, makeVar(table, SelfItemPointerAttributeNumber, TIDOID, -1, InvalidOid, 0),
+						 table, row_number_name);
+	add_row_identity_var(root, makeVar(table, InvalidAttrNumber, RECORDOID, -1, InvalidOid, 0), table,
+						 whole_row_name);
 }
 
 static void
@@ -208,7 +225,8 @@ kluster_identity(Relation relation, const KlusterTable *table, List *subplan_tar
 			(!identity->whole && !bms_is_member(attribute, keys)))
 			continue;
 		if (!identity->whole)
-			identity->junk[identity->count] = find_junk(subplan_targets, key_name(relation, attribute));
+			identity->junk[identity->count] =
+				ExecFindJunkAttributeInTlist(subplan_targets, key_name(relation, attribute));
 		take_column(identity, relation, attribute);
 	}
 	return identity;
@@ -267,6 +285,18 @@ kluster_append_key(StringInfo out, KlusterIdentity *identity, TupleTableSlot *ro
 						  row->tts_isnull[identity->attributes[i] - 1]);
 }
 
+static Datum
+delivered_key(const KlusterIdentity *identity, TupleTableSlot *delivered, int column, bool *is_null)
+{
+	HeapTupleData row = {0};
+
+	if (AttributeNumberIsValid(identity->junk[column]))
+		return ExecGetJunkAttribute(delivered, identity->junk[column], is_null);
+	KLUSTER_ASSERT(AttributeNumberIsValid(identity->whole_row));
+	row.t_data = DatumGetHeapTupleHeader(ExecGetJunkAttribute(delivered, identity->whole_row, is_null));
+	return heap_getattr(&row, identity->attributes[column], identity->description, is_null);
+}
+
 void
 kluster_append_identity(StringInfo out, KlusterIdentity *identity, TupleTableSlot *delivered)
 {
@@ -281,7 +311,7 @@ kluster_append_identity(StringInfo out, KlusterIdentity *identity, TupleTableSlo
 		for (int i = 0; i < identity->count; i++)
 		{
 			bool is_null;
-			Datum value = ExecGetJunkAttribute(delivered, identity->junk[i], &is_null);
+			Datum value = delivered_key(identity, delivered, i, &is_null);
 
 			append_comparison(out, identity, i, value, is_null);
 		}

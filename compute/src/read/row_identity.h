@@ -18,7 +18,7 @@ typedef struct KlusterIdentity
 	bool whole;				/* ... or by all columns, ... */
 	int count;				/* ... or by these of the primary key */
 	AttrNumber *attributes;
-	AttrNumber *junk;					  /* where the subplan delivers them */
+	AttrNumber *junk;					  /* where the subplan delivers them; 0: in the whole row */
 	AttrNumber ctid;					  /* the same for the row as a candidate (candidates.h) ... */
 	const struct KlusterFoundRow *locked; /* ... and the last one that it has delivered */
 	AttrNumber whole_row;				  /* attribute with the whole row; 0: none */
@@ -29,6 +29,8 @@ typedef struct KlusterIdentity
 
 /* Adds the columns that identify a row to the scan. */
 extern void kluster_add_row_identity(PlannerInfo *root, Index table, RangeTblEntry *entry, Relation relation);
+/* The same for a MERGE. Call it for each table that the planner opens. */
+extern void kluster_add_merge_identity(PlannerInfo *root, Index table, Oid relid);
 
 /*
  * PostgreSQL requests the whole row for UPDATE with type record. An expression that also uses the whole row
@@ -50,11 +52,15 @@ extern void kluster_append_key(StringInfo out, KlusterIdentity *identity, TupleT
 /* Appends the condition that identifies the row from the subplan. */
 extern void kluster_append_identity(StringInfo out, KlusterIdentity *identity, TupleTableSlot *delivered);
 
+/* No row has the offset 0, in which the ranges of readers overlap (ctid_range.h). */
+#define KLUSTER_ROWS_OF_CTID_PAGE 65535
+
 /* The number of a row is passed on as its ctid. */
 static inline uint64
 kluster_row_number(ItemPointer row)
 {
-	return ((uint64) ItemPointerGetBlockNumberNoCheck(row) << 16) | ItemPointerGetOffsetNumberNoCheck(row);
+	return (uint64) ItemPointerGetBlockNumberNoCheck(row) * KLUSTER_ROWS_OF_CTID_PAGE +
+		   ItemPointerGetOffsetNumberNoCheck(row);
 }
 
 /* Raises an error if the number needs more than the 48 bits of a ctid. */

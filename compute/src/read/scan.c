@@ -222,7 +222,9 @@ kluster_begin_scan(ForeignScanState *node, int flags)
 	scan->query->argument = scan;
 	scan->shard = (uint32) intVal(list_nth(plan->fdw_private, KLUSTER_SCAN_SHARD));
 	scan->relids = tables_of(plan, node->ss.ps.state);
-	scan->first_ctid = kluster_first_ctid(node);
+	scan->ctids = plan->fsSystemCol && plan->scan.scanrelid != 0
+					  ? kluster_ctid_spacing(linitial_oid(scan->relids))
+					  : (KlusterCtidSpacing){1, 0};
 	scan->access = intVal(list_nth(plan->fdw_private, KLUSTER_SCAN_LOCKS)) ? KLUSTER_WRITE : KLUSTER_READ;
 	scan->is_one_row = intVal(list_nth(plan->fdw_private, KLUSTER_SCAN_IS_ONE_ROW)) != 0;
 	scan->depends = depends_on_rows(node);
@@ -258,7 +260,8 @@ kluster_fill_slot(KlusterScan *scan, TupleTableSlot *slot, char **values, unsign
 		int column = scan->attributes[i] - 1;
 
 		if (scan->attributes[i] == SelfItemPointerAttributeNumber)
-			kluster_set_row_number(&row, scan->first_ctid + strtoull(values[at], NULL, 10));
+			kluster_set_row_number(&row,
+								   strtoull(values[at], NULL, 10) * scan->ctids.step + scan->ctids.offset);
 		else if (scan->attributes[i] == KLUSTER_VERSION_ATTRIBUTE)
 			version = (TransactionId) strtoul(values[at], NULL, 10);
 		else if (scan->kinds[i] != KLUSTER_ONE_FIELD)

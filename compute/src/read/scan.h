@@ -17,14 +17,15 @@
 #include "remote/connection.h"
 #include "read/aggregate_result.h"
 #include "read/query_text.h"
+#include "read/system_column.h"
 
 typedef struct KlusterScan
 {
 	KlusterQuery *query;
 	bool is_one_row;
 	uint32 shard;
-	List *relids;	   /* of the tables that it reads */
-	uint64 first_ctid; /* see kluster_first_ctid() */
+	List *relids; /* of the tables that it reads */
+	KlusterCtidSpacing ctids;
 	KlusterAccess access;
 	int fields; /* attributes that the rows fill */
 	AttrNumber *attributes;

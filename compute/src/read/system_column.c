@@ -19,11 +19,8 @@
 #include "table/options.h"
 #include "table/part.h"
 
-/* Of the 48 bits of a ctid. The others are enough for 1024 parts. */
-#define BITS_OF_ROW 38
-
-static void
-refuse(Oid relid, AttrNumber column)
+void
+kluster_refuse_system_column(Oid relid, AttrNumber column)
 {
 	ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					errmsg("system column \"%s\" of sharded table \"%s\" cannot be used here",
@@ -46,16 +43,16 @@ kluster_names_ctid(PlannerInfo *root, Index table)
 	return is_named(root, table, SelfItemPointerAttributeNumber);
 }
 
-uint64
-kluster_first_ctid(const ForeignScanState *scan)
+KlusterCtidSpacing
+kluster_ctid_spacing(Oid relid)
 {
-	Relation table = scan->ss.ss_currentRelation;
+	const PartitionBoundSpec *bound =
+		kluster_table(relid)->row_column != NULL && OidIsValid(kluster_table_of_part(relid))
+			? kluster_bound_of(relid)
+			: NULL;
 
-	if (!castNode(ForeignScan, scan->ss.ps.plan)->fsSystemCol || table == NULL ||
-		!table->rd_rel->relispartition || kluster_table(RelationGetRelid(table))->row_column == NULL ||
-		!OidIsValid(kluster_table_of_part(RelationGetRelid(table))))
-		return 0;
-	return (uint64) kluster_bound_of(RelationGetRelid(table))->remainder << BITS_OF_ROW;
+	return bound == NULL ? (KlusterCtidSpacing){1, 0}
+						 : (KlusterCtidSpacing){bound->modulus, bound->remainder};
 }
 
 /* The plan of an UPDATE or DELETE has the ctid anyway (candidates.h). */
@@ -159,7 +156,7 @@ kluster_check_system_columns(PlannerInfo *root, RelOptInfo *rel)
 	for (AttrNumber column = FirstLowInvalidHeapAttributeNumber + 1; column < 0; column++)
 		if (bms_is_member(column - FirstLowInvalidHeapAttributeNumber, read) &&
 			!has_column(root, relid, column))
-			refuse(relid, column);
+			kluster_refuse_system_column(relid, column);
 }
 
 /* In a finished plan, the columns of other tables have the special number OUTER_VAR. */
@@ -199,13 +196,13 @@ kluster_check_returning(const ModifyTable *plan, Oid relid)
 
 	if (plan != NULL &&
 		(has_version((Node *) plan->onConflictSet, NULL) || has_version(plan->onConflictWhere, NULL)))
-		refuse(relid, MinTransactionIdAttributeNumber);
+		kluster_refuse_system_column(relid, MinTransactionIdAttributeNumber);
 	foreach(cell, returned_system_columns(plan))
 		if (lfirst_int(cell) != TableOidAttributeNumber &&
 			(lfirst_int(cell) != MinTransactionIdAttributeNumber || !kluster_table(relid)->has_stamps ||
 			 needs_real_ids(linitial(plan->returningLists), &(Casts){0})) &&
 			(lfirst_int(cell) != MaxTransactionIdAttributeNumber || plan->operation != CMD_INSERT))
-			refuse(relid, (AttrNumber) lfirst_int(cell));
+			kluster_refuse_system_column(relid, (AttrNumber) lfirst_int(cell));
 }
 
 void

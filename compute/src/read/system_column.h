@@ -21,8 +21,16 @@ extern void kluster_check_system_columns(PlannerInfo *root, RelOptInfo *rel);
 /* Does the query name the ctid of this table? */
 extern bool kluster_names_ctid(PlannerInfo *root, Index table);
 
-/* What the scan adds to the numbers of its rows, so that no two rows of a distributed table have the same ctid. */
-extern uint64 kluster_first_ctid(const ForeignScanState *scan);
+extern void kluster_refuse_system_column(Oid relid, AttrNumber column);
+
+/* The parts of a distributed table take turns: row n has the ctid with the number n * step + offset. So ctids are unique, and dense. */
+typedef struct KlusterCtidSpacing
+{
+	int step;
+	int offset;
+} KlusterCtidSpacing;
+
+extern KlusterCtidSpacing kluster_ctid_spacing(Oid relid);
 
 /* Does the scan use the xmin of its rows? */
 extern bool kluster_shows_version(const ForeignScan *plan);

@@ -119,7 +119,14 @@ visit(Node *node, void *around)
 		return expression_tree_walker(node, visit, around);
 	kluster_give_policies_whole_oids(query);
 	if (query->commandType == CMD_MERGE)
-		(void) remove_only(rt_fetch(query->resultRelation, query->rtable));
+	{
+		RangeTblEntry *target = rt_fetch(query->resultRelation, query->rtable);
+
+		/* The parser has taken a sharded table for an ordinary one (write/merge/merge_target.h). */
+		if (target->relkind == RELKIND_RELATION)
+			target->relkind = get_rel_relkind(target->relid);
+		(void) remove_only(target);
+	}
 	return query_tree_walker(query, visit, &inner, 0);
 }
 

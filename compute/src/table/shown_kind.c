@@ -56,6 +56,9 @@
 /* No relation of PostgreSQL has this kind. */
 #define HIDDEN_KIND '-'
 
+/* DuckDB opens a further connection for each 1,000 pages. These would gain nothing, and cannot import its snapshot while others write. */
+#define MOST_SHOWN_PAGES 1000
+
 /* A loop over all sequences would fail at the one that numbers large objects. */
 static bool
 is_hidden_sequence(Oid relid)
@@ -113,6 +116,21 @@ kluster_listed_children(PG_FUNCTION_ARGS)
 				   !kluster_is_distributed(IndexGetRelation(relid, true)));
 }
 
+PG_FUNCTION_INFO_V1(kluster_shown_pages);
+
+/* Readers divide a table by this number (read/ctid_range.h). Some never end with the -1 that ANALYZE gives a partitioned one. */
+Datum
+kluster_shown_pages(PG_FUNCTION_ARGS)
+{
+	Oid relid = PG_GETARG_OID(0);
+	int32 pages = PG_GETARG_INT32(1);
+
+	PG_RETURN_INT32((pages < 0 && kluster_is_distributed(relid)) ||
+							(pages > MOST_SHOWN_PAGES && kluster_is_sharded(relid))
+						? MOST_SHOWN_PAGES
+						: pages);
+}
+
 PG_FUNCTION_INFO_V1(kluster_shown_triggers);
 
 Datum
@@ -159,6 +177,7 @@ typedef struct Replacement
 	List *queries;	   /* that are around the expression, the innermost first */
 	Oid kind_function; /* InvalidOid: the real kind is shown */
 	Oid triggers_function;
+	Oid pages_function;
 	Oid children_function;
 	Oid list_function;
 	bool replaces_calls; /* see shown_index.h */
@@ -188,6 +207,8 @@ function_for(const Var *column, const Replacement *replacement)
 		return InvalidOid;
 	if (column->varattno == Anum_pg_class_relkind)
 		return replacement->kind_function;
+	if (column->varattno == Anum_pg_class_relpages)
+		return replacement->pages_function;
 	if (column->varattno == Anum_pg_class_relhassubclass)
 		return replacement->children_function;
 	return column->varattno == Anum_pg_class_relhastriggers ? replacement->triggers_function : InvalidOid;
@@ -429,6 +450,7 @@ kluster_show_ordinary_tables(Query *query)
 	if (!kluster_shows_foreign_tables())
 	{
 		replacement.kind_function = find_function("shown_kind", CHAROID);
+		replacement.pages_function = kluster_is_dump() ? InvalidOid : find_function("shown_pages", INT4OID);
 		replacement.replaces_calls = true;
 	}
 	if (!kluster_shows_parts())

@@ -34,6 +34,8 @@ struct KlusterBatch
 	Constraints *constraints; /* NULL: not needed yet */
 	TupleTableSlot *slot;
 	int most_rows;
+	KlusterBatch *
+		deletions; /* of a MERGE, whose actions alternate. They go first, and free their keys. NULL: in this batch */
 	bool is_busy; /* with adding or sending rows; both can run queries */
 
 	MemoryContext context; /* of all that follows */
@@ -63,8 +65,8 @@ locks_beside(const PlannedStmt *statement, Oid relid)
 	return false;
 }
 
-KlusterBatch *
-kluster_begin_batch(KlusterModify *modify)
+static KlusterBatch *
+new_batch(KlusterModify *modify)
 {
 	KlusterBatch *batch = palloc0(sizeof(KlusterBatch));
 	Oid relid = RelationGetRelid(modify->relation);
@@ -78,6 +80,16 @@ kluster_begin_batch(KlusterModify *modify)
 		ExecInitExtraTupleSlot(modify->estate, RelationGetDescr(modify->relation), &TTSOpsHeapTuple);
 	batch->context = AllocSetContextCreate(CurrentMemoryContext, "kluster batch", ALLOCSET_DEFAULT_SIZES);
 	batch->rows.table = modify->table;
+	return batch;
+}
+
+KlusterBatch *
+kluster_begin_batch(KlusterModify *modify)
+{
+	KlusterBatch *batch = new_batch(modify);
+
+	if (modify->owner->operation == CMD_MERGE)
+		batch->deletions = new_batch(modify);
 	return batch;
 }
 
@@ -105,10 +117,16 @@ kluster_changed_columns(const KlusterModify *modify, HeapTuple before, TupleTabl
 	return changed;
 }
 
+static bool
+has_rows(const KlusterBatch *batch)
+{
+	return batch != NULL && batch->rows.conditions != NIL && !batch->is_busy;
+}
+
 bool
 kluster_batch_waits(const KlusterBatch *batch)
 {
-	return batch != NULL && batch->rows.conditions != NIL && !batch->is_busy;
+	return batch != NULL && (has_rows(batch) || has_rows(batch->deletions));
 }
 
 /* Brings the literals of a column up to the last row. It is left out as long as no row changes it, which saves its index entries. */
@@ -191,7 +209,9 @@ kluster_collect_change(KlusterBatch *batch, const KlusterRowChange *change)
 	MemoryContext caller;
 
 	kluster_send_interfering(modify);
-	if (kluster_batch_waits(batch) && (batch->copies == NIL) != (change->after == NULL))
+	if (change->after == NULL && batch->deletions != NULL)
+		batch = batch->deletions;
+	if (has_rows(batch) && (batch->copies == NIL) != (change->after == NULL))
 		kluster_send_waiting(modify->estate, modify);
 	if (batch->rows.conditions == NIL)
 		kluster_begin_waiting(modify);
@@ -333,7 +353,9 @@ kluster_send_batch(KlusterBatch *batch)
 	const Constraints *constraints;
 	int changed_keys = 0;
 
-	if (!kluster_batch_waits(batch))
+	if (batch != NULL)
+		kluster_send_batch(batch->deletions);
+	if (!has_rows(batch))
 		return;
 	batch->is_busy = true;
 	kluster_before_change(batch->modify);
@@ -353,6 +375,7 @@ kluster_send_batch(KlusterBatch *batch)
 							.constraints = batch->constraints,
 							.slot = batch->slot,
 							.most_rows = batch->most_rows,
+							.deletions = batch->deletions,
 							.context = batch->context,
 							.rows = {.table = batch->rows.table}};
 }

@@ -57,7 +57,8 @@ has_before_triggers(const Query *query)
 	Relation table = table_open(rt_fetch(query->resultRelation, query->rtable)->relid, NoLock);
 	int event = query->commandType == CMD_INSERT   ? TRIGGER_TYPE_INSERT
 				: query->commandType == CMD_UPDATE ? TRIGGER_TYPE_UPDATE
-												   : TRIGGER_TYPE_DELETE;
+				: query->commandType == CMD_DELETE ? TRIGGER_TYPE_DELETE
+												   : TRIGGER_TYPE_EVENT_MASK;
 	bool has = false;
 
 	for (int i = 0; table->trigdesc != NULL && i < table->trigdesc->numtriggers; i++)

@@ -358,7 +358,7 @@ kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 	bool ships = true;
 
 	if (scan == NULL || plan->returningLists != NIL ||
-		(plan->operation != CMD_UPDATE && plan->operation != CMD_DELETE) ||
+		(root->parse->commandType != CMD_UPDATE && root->parse->commandType != CMD_DELETE) ||
 		kluster_has_transition_tables(root) || kluster_shares_table(root) || kluster_runs_code_first(root) ||
 		kluster_has_waiting_subquery(root))
 		return false;

@@ -39,6 +39,7 @@
 #include "constraints/reference_log.h"
 #include "write/transition.h"
 #include "write/arbiter.h"
+#include "write/batch.h"
 #include "write/upsert.h"
 
 /* Each row that a shard skips leaves a warning with the reason, and it keeps 1024 of them (max_error_count). */
@@ -245,9 +246,12 @@ start_text(KlusterModify *modify, StringInfo out, const char *verb)
 void
 kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *target)
 {
+	bool is_merge = plan != NULL && plan->operation == CMD_MERGE;
+
 	prepare_conflicts(modify, plan, target);
 	kluster_prepare_global_keys(modify, plan);
-	if (plan != NULL && plan->operation == CMD_INSERT && modify->upsert == NULL && modify->references != NIL)
+	if (plan != NULL && (plan->operation == CMD_INSERT || (is_merge && target->ri_FdwState == NULL)) &&
+		modify->upsert == NULL && modify->references != NIL)
 		modify->early = kluster_take_early_triggers(target);
 	kluster_begin_stored_rows(modify);
 
@@ -258,6 +262,10 @@ kluster_prepare_insert(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *
 	 */
 	modify->collects = !modify->has_triggers && modify->conflicts == NULL && modify->settled_keys == NIL &&
 					   (plan == NULL || plan->operation == CMD_INSERT);
+	/* A single row would also end the batches of the other actions. Triggers get the rows by pending.h. */
+	modify->collects |= is_merge;
+	if (is_merge && target->ri_FdwState != NULL)
+		modify->earlier = ((KlusterModify *) target->ri_FdwState)->batch;
 	modify->first =
 		MakeSingleTupleTableSlot(CreateTupleDescCopy(RelationGetDescr(modify->relation)), &TTSOpsVirtual);
 	modify->sent =
@@ -506,6 +514,7 @@ kluster_send_rows(KlusterModify *modify)
 	};
 
 	modify->is_sending = true;
+	kluster_send_batch(modify->earlier);
 	if (modify->rows > 0)
 		kluster_before_change(modify);
 	if (modify->rows > 0 && modify->defers)
@@ -664,8 +673,9 @@ void
 kluster_check_new_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
 {
 	kluster_check_policies(modify, target, row,
-						   modify->owner->operation == CMD_UPDATE ? WCO_RLS_UPDATE_CHECK
-																  : WCO_RLS_INSERT_CHECK);
+						   modify->owner->operation == CMD_UPDATE || modify->birth != NULL
+							   ? WCO_RLS_UPDATE_CHECK
+							   : WCO_RLS_INSERT_CHECK);
 	kluster_check_row(modify, target, row, modify->estate);
 }
 
@@ -686,7 +696,7 @@ store_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot)
 	if (exists || is_excluded(modify, slot))
 		return NULL;
 	/* Without ON CONFLICT the row will be stored, so these can precede the checks of its keys. */
-	if (!modify->collects && modify->conflicts == NULL)
+	if (modify->has_triggers && modify->conflicts == NULL)
 	{
 		kluster_capture_insert(modify, target, slot);
 		kluster_queue_early_triggers(first->early, first->owner, target, NULL, slot);

@@ -60,16 +60,14 @@ all_columns(Relation relation)
 }
 
 static List *
-updated_columns(PlannerInfo *root, RelOptInfo *rel, Relation relation)
+updated_columns(const Bitmapset *updated, Relation relation)
 {
-	Bitmapset *updated;
 	List *columns = NIL;
 	int column = -1;
 
 	/* A trigger may change any column. */
 	if (relation->trigdesc != NULL && relation->trigdesc->trig_update_before_row)
 		return all_columns(relation);
-	updated = get_rel_all_updated_cols(root, rel);
 	while ((column = bms_next_member(updated, column)) >= 0)
 		if (column + FirstLowInvalidHeapAttributeNumber > 0)
 			columns = lappend_int(columns, column + FirstLowInvalidHeapAttributeNumber);
@@ -83,7 +81,7 @@ kluster_plan_modify(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 	List *columns = NIL;
 
 	if (plan->operation == CMD_UPDATE)
-		columns = updated_columns(root, find_base_rel(root, table), relation);
+		columns = updated_columns(get_rel_all_updated_cols(root, find_base_rel(root, table)), relation);
 	table_close(relation, NoLock);
 	return list_make1(columns);
 }
@@ -130,13 +128,16 @@ kluster_new_modify(EState *estate, ResultRelInfo *target, List *columns)
 
 /* Not a part of the plan, which can be older than an index. */
 static List *
-written_columns(const ModifyTableState *state, Relation relation, const List *attributes)
+written_columns(const ModifyTableState *state, ResultRelInfo *target, const List *attributes)
 {
+	Relation relation = target->ri_RelationDesc;
 	Bitmapset *assigned = NULL;
 	const ListCell *cell;
 
 	if (state->operation == CMD_INSERT)
 		return kluster_inserted_columns(relation, state->ps.state);
+	if (state->operation == CMD_MERGE)
+		attributes = updated_columns(ExecGetAllUpdatedCols(target, state->ps.state), relation);
 	foreach(cell, attributes)
 		assigned = bms_add_member(assigned, lfirst_int(cell));
 	return kluster_updated_columns(relation, assigned, state->ps.state);
@@ -151,8 +152,7 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 	if (flags & EXEC_FLAG_EXPLAIN_ONLY)
 		return;
 	kluster_check_returning((ModifyTable *) state->ps.plan, RelationGetRelid(target->ri_RelationDesc));
-	modify = kluster_new_modify(state->ps.state, target,
-								written_columns(state, target->ri_RelationDesc, linitial(private)));
+	modify = kluster_new_modify(state->ps.state, target, written_columns(state, target, linitial(private)));
 	modify->returns_header = kluster_returns_header((ModifyTable *) state->ps.plan);
 	modify->state = state;
 	modify->owner = state;
@@ -170,10 +170,11 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 	}
 	if (state->operation != CMD_INSERT)
 		modify->early = kluster_take_early_triggers(target);
-	if (state->operation != CMD_INSERT && (!IsA(below, ForeignScan) || ((Scan *) below)->scanrelid == 0 ||
-										   modify->estate->es_plannedstmt->hasModifyingCTE))
+	if (state->operation != CMD_INSERT &&
+		(state->operation == CMD_MERGE || !IsA(below, ForeignScan) || ((Scan *) below)->scanrelid == 0 ||
+		 modify->estate->es_plannedstmt->hasModifyingCTE))
 		modify->changed = kluster_changed_rows(modify->estate, RelationGetRelid(modify->relation));
-	if (state->operation == CMD_UPDATE)
+	if (state->operation == CMD_UPDATE || state->operation == CMD_MERGE)
 		kluster_begin_stored_rows(modify);
 }
 
@@ -425,7 +426,9 @@ move_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot, Tup
 	if (triggers != NULL)
 		ExecARDeleteTriggers(modify->estate, target, NULL, &before, NULL, false);
 	is_stored = kluster_store_moved(modify, target, slot);
-	kluster_capture_change(modify, target, plan_slot, is_stored ? slot : NULL);
+	/* In a MERGE that also holds for transition tables. */
+	kluster_capture_change(modify, target, plan_slot,
+						   is_stored && modify->owner->operation == CMD_UPDATE ? slot : NULL);
 	kluster_log_move(modify->references, &before, is_stored ? slot : NULL,
 					 RelationGetRelid(target->ri_RootResultRelInfo->ri_RelationDesc));
 	return is_stored ? slot : NULL;

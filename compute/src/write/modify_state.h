@@ -34,6 +34,8 @@ typedef struct KlusterModify
 	struct KlusterArbiter *searcher;  /* finds the existing rows of proposals; NULL: none */
 	struct KlusterProposal *proposal; /* for the row that comes next; NULL: it was not read ahead */
 	struct KlusterBatch *batch; /* the rows that wait to be updated or deleted; NULL: each is sent at once */
+	struct KlusterBatch
+		*earlier;	 /* of a MERGE: goes before its new rows, which may need the keys; NULL: none */
 	bool collects;	 /* rows wait in `statement` or `batch`, also when PostgreSQL gives them one by one */
 	bool is_sending; /* they are on their way, or their text is incomplete */
 	int rows;		 /* that wait */

@@ -303,6 +303,9 @@ prepare_part(PlanState *node, KlusterCalls calls)
 		(calls.stables > 0 || kluster_has_repeated_scan(outerPlanState(node))) &&
 		!kluster_shares_sequence_with_triggers((ModifyTableState *) node))
 		kluster_read_ahead_with_draws(outerPlanState(node));
+	/* It has steps of its own (merge/matched_rows.h). */
+	if (((ModifyTableState *) node)->operation == CMD_MERGE)
+		return;
 	kluster_link_direct((ModifyTableState *) node);
 	kluster_lock_before_change((ModifyTableState *) node, calls);
 	kluster_skip_changed_rows((ModifyTableState *) node);

@@ -21,8 +21,8 @@
 #include "write/stored_row.h"
 #include "write/transition.h"
 
-static ResultRelInfo *
-target_of(ModifyTableState *state, TupleTableSlot *row)
+ResultRelInfo *
+kluster_target_of_row(ModifyTableState *state, TupleTableSlot *row)
 {
 	bool is_null;
 
@@ -126,7 +126,7 @@ checks_before_lock(const ResultRelInfo *target, KlusterCalls calls)
 static void
 want_row(KlusterRowQueue *queue, TupleTableSlot *row, void *state)
 {
-	ResultRelInfo *target = target_of(state, row);
+	ResultRelInfo *target = kluster_target_of_row(state, row);
 	KlusterModify *modify = locking(target);
 	KlusterFoundRow *found;
 
@@ -154,13 +154,13 @@ is_changed_by_function(KlusterModify *modify, TupleTableSlot *row)
 	return is;
 }
 
-static TupleTableSlot *
-check_again(ModifyTableState *state, KlusterModify *found_by, TupleTableSlot *row)
+TupleTableSlot *
+kluster_check_row_again(ModifyTableState *state, KlusterModify *found_by, TupleTableSlot *row)
 {
 	const KlusterFoundRow *locked = found_by->identity->locked;
 	ResultRelInfo *target = OidIsValid(locked->moved_to)
 								? ExecLookupResultRelByOid(state, locked->moved_to, true, false)
-								: target_of(state, row);
+								: kluster_target_of_row(state, row);
 	KlusterModify *modify = target == NULL ? NULL : locking(target);
 	TupleTableSlot *newest;
 
@@ -183,7 +183,7 @@ check_again(ModifyTableState *state, KlusterModify *found_by, TupleTableSlot *ro
 static TupleTableSlot *
 pass_row(TupleTableSlot *row, void *state)
 {
-	KlusterModify *modify = locking(target_of(state, row));
+	KlusterModify *modify = locking(kluster_target_of_row(state, row));
 	const KlusterFoundRow *locked;
 
 	if (modify == NULL)
@@ -198,7 +198,7 @@ pass_row(TupleTableSlot *row, void *state)
 		/* Without the WHERE of its other entries, the key says that another transaction has changed the row. */
 		if (modify->changed != NULL)
 			(void) kluster_set_add(modify->changed, locked->key, (int) strlen(locked->key));
-		return check_again(state, modify, row);
+		return kluster_check_row_again(state, modify, row);
 	}
 	/* PostgreSQL then goes by the last change of the row, and not by the first. */
 	if (modify->changed != NULL && kluster_set_has(modify->changed, locked->key, (int) strlen(locked->key)) &&
@@ -229,8 +229,8 @@ prepare_target(ModifyTableState *state, ResultRelInfo *target, KlusterModify *mo
 }
 
 /* A partition that was pruned has no scan. */
-static void
-find_candidates(ModifyTableState *state)
+void
+kluster_find_candidates(ModifyTableState *state)
 {
 	ListCell *cell;
 
@@ -256,7 +256,7 @@ kluster_lock_before_change(ModifyTableState *state, KlusterCalls calls)
 	bool is_needed = false;
 	bool has_triggers = false;
 
-	find_candidates(state);
+	kluster_find_candidates(state);
 	for (int i = 0; i < state->mt_nrels; i++)
 		if (locking(&state->resultRelInfo[i]) != NULL)
 		{

@@ -7,8 +7,18 @@
 #include "nodes/execnodes.h"
 
 #include "read/calls.h"
+#include "write/modify_state.h"
 
 /* Puts this step between the node and the plan that delivers its rows. */
 extern void kluster_lock_before_change(ModifyTableState *state, KlusterCalls calls);
+
+/* Its parts, for MERGE. This one gives each target the candidates of its scan. */
+extern void kluster_find_candidates(ModifyTableState *state);
+
+extern ResultRelInfo *kluster_target_of_row(ModifyTableState *state, TupleTableSlot *row);
+
+/* What the plan delivers for the newest version of the row that was locked last; NULL: nothing. */
+extern TupleTableSlot *
+kluster_check_row_again(ModifyTableState *state, KlusterModify *found_by, TupleTableSlot *row);
 
 #endif

@@ -159,22 +159,30 @@ kluster_return_from(KlusterModify *modify, ResultRelInfo *target, Oid partition)
 	target->ri_projectReturning = &returning->projection;
 }
 
-/* Those who wait for the row find it by its lineage. Such an inserter gets no other rows. */
+/* Those who wait for the row find it by its lineage. */
 static void
 pass_birth(KlusterModify *inserter, const KlusterRowLocker *locker, const KlusterFoundRow *row)
 {
 	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(inserter->estate));
 
-	if (inserter->birth != NULL)
-		pfree(inserter->birth);
 	inserter->birth = MemoryContextStrdup(inserter->estate->es_query_cxt, kluster_rebirth_text(locker, row));
 	MemoryContextSwitchTo(caller);
+}
+
+/* The inserter of a MERGE also gets new rows. */
+static void
+forget_birth(KlusterModify *inserter)
+{
+	if (inserter->birth != NULL)
+		pfree(inserter->birth);
+	inserter->birth = NULL;
 }
 
 static void
 store_without_triggers(KlusterModify *inserter, ResultRelInfo *part, TupleTableSlot *row)
 {
 	(void) kluster_insert_row(inserter, row);
+	forget_birth(inserter);
 	kluster_note_stored(kluster_inserter(part), row);
 	kluster_pass_guards(inserter->guards, row, NULL, inserter->estate);
 }
@@ -239,10 +247,13 @@ kluster_store_moved(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot
 	ResultRelInfo *partition =
 		kluster_route_row(modify->state, RelationGetDescr(target->ri_RelationDesc), &stored);
 	MemoryContext caller;
+	bool is_stored;
 
 	if (modify->candidates != NULL)
 		pass_birth(kluster_inserter(partition), modify->candidates->locker, modify->identity->locked);
-	if (!insert(modify->estate, partition, stored))
+	is_stored = insert(modify->estate, partition, stored);
+	forget_birth(kluster_inserter(partition));
+	if (!is_stored)
 		return false;
 	kluster_return_from(modify, target, RelationGetRelid(partition->ri_RelationDesc));
 

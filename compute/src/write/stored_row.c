@@ -181,7 +181,9 @@ kluster_raise_triggered_change(CmdType operation)
 		ERROR,
 		(errcode(ERRCODE_TRIGGERED_DATA_CHANGE_VIOLATION),
 		 errmsg("tuple to be %s was already modified by an operation triggered by the current command",
-				operation == CMD_DELETE ? "deleted" : "updated"),
+				operation == CMD_DELETE	 ? "deleted"
+				: operation == CMD_MERGE ? "updated or deleted"
+										 : "updated"),
 		 errhint(
 			 "Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.")));
 }

@@ -65,7 +65,7 @@ store(TransitionCaptureState *capture, KlusterModify *modify, ResultRelInfo *tar
 	capture->tcs_original_insert_tuple = NULL;
 	if (before == NULL)
 		ExecARInsertTriggers(modify->estate, &plain, after, NIL, capture);
-	else if (after == NULL && modify->owner->operation == CMD_DELETE)
+	else if (after == NULL && modify->owner->operation != CMD_UPDATE)
 		ExecARDeleteTriggers(modify->estate, &plain, NULL, before, capture, false);
 	else
 		ExecARUpdateTriggers(modify->estate, &plain, NULL, NULL, NULL, before, after, NIL, capture, false);
@@ -79,7 +79,7 @@ kluster_capture_insert(KlusterModify *modify, ResultRelInfo *target, TupleTableS
 	TransitionCaptureState *capture = modify->owner->mt_transition_capture;
 
 	/* An UPDATE that moves a row collects it itself. */
-	if (capture != NULL && modify->owner->operation == CMD_INSERT)
+	if (capture != NULL && modify->owner->operation != CMD_UPDATE)
 		store(capture, modify, target, NULL, row);
 }
 

@@ -58,6 +58,14 @@ const applications: readonly Application[] = [
     command: ['mlflow-env/bin/python', 'model-registry.py'],
   },
   {
+    name: 'dlt',
+    install: [
+      ['python3', '-m', 'venv', 'dlt-env'],
+      ['dlt-env/bin/pip', 'install', '--quiet', 'dlt[postgres]==1.31.0'],
+    ],
+    command: ['dlt-env/bin/python', 'pipelines.py'],
+  },
+  {
     name: 'activerecord',
     // Only a check: the libraries are those of the system, on Debian ruby-activerecord and ruby-pg.
     install: [['ruby', '-e', 'require "active_record"; require "pg"']],

@@ -14,7 +14,7 @@ export type IsolationVerdict = (typeof isolationVerdicts)[number];
 
 const isNoise = /^(?:[-+]*|\w+: (?:NOTICE|WARNING): .*|(?:DETAIL|HINT): .*)$/u;
 const conflict = /^ERROR: (?:could not serialize|deadlock detected|tuple to be)/u;
-const refusal = /^ERROR: .*(?:sharded table|not supported|cannot execute MERGE)/u;
+const refusal = /^ERROR: .*(?:sharded table|not supported)/u;
 /** Plans and the places of rows in files differ anyway. */
 const showsStorage = /\bexplain\b|\bctid,/iu;
 

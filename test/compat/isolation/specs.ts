@@ -1,5 +1,5 @@
 /**
- * PostgreSQL's isolation specs about locks and changes of rows. The others test VACUUM, files, catalogs, MERGE, locks of
+ * PostgreSQL's isolation specs about locks and changes of rows. The others test VACUUM, files, catalogs, locks of
  * DDL, or the predicate locks of PostgreSQL's own SERIALIZABLE.
  */
 export const rowSpecs: readonly string[] = [
@@ -24,6 +24,11 @@ export const rowSpecs: readonly string[] = [
   'lock-committed-update',
   'lock-update-delete',
   'lock-update-traversal',
+  'merge-delete',
+  'merge-insert-update',
+  'merge-join',
+  'merge-match-recheck',
+  'merge-update',
   'nowait',
   'nowait-2',
   'nowait-3',

@@ -21,6 +21,16 @@ const definitions = `
   UNION ALL SELECT name || tgname FROM own JOIN pg_trigger ON tgrelid = own.oid
     WHERE NOT tgisinternal AND tgname !~ 'kluster_import_'`;
 
+/** As tools read a table. */
+const inRanges = (table: string): string =>
+  ['<=', '>=']
+    .map((side) => `SELECT t::text AS whole FROM ONLY ${table} t WHERE ctid ${side} '(1,0)'`)
+    .join(' UNION ALL ');
+
+/** More tables than MySQL joins. */
+const longJoin = (table: string): string =>
+  `SELECT t62.id::text AS v FROM ${table} t0 ${Array.from({ length: 62 }, (_, at) => `LEFT JOIN ${table} t${String(at + 1)} ON t${String(at + 1)}.id = t${String(at)}.id`).join(' ')}`;
+
 async function texts(session: Client, query: string): Promise<readonly string[]> {
   const { rows } = await session.query<{ v: string }>(query);
   return rows.map(({ v }) => v).toSorted();
@@ -32,7 +42,7 @@ export async function contentOf(session: Client): Promise<Content> {
   for (const table of await texts(session, tables))
     content[table] = await texts(
       session,
-      `SELECT left(whole, 1000) || ' ' || md5(whole) AS v FROM (SELECT t::text AS whole FROM ONLY ${table} t OFFSET 0) AS texts`,
+      `SELECT left(whole, 1000) || ' ' || md5(whole) AS v FROM (${inRanges(table)} OFFSET 0) AS texts`,
     );
   const indexed = `${tables} AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = pg_class.oid AND attname = 'twice')`;
   for (const table of await texts(session, indexed))
@@ -41,5 +51,6 @@ export async function contentOf(session: Client): Promise<Content> {
         session,
         `SELECT id::text AS v FROM ONLY ${table} WHERE ${lookup}`,
       );
+  if ('owner' in content) content['long join'] = await texts(session, longJoin('owner'));
   return content;
 }

@@ -21,6 +21,8 @@ export class Writer {
   readonly #random: Random;
   /** The highest `id` in `owner` so far. */
   #owners = 0;
+  /** The source of an import can be older than PostgreSQL 15. */
+  #hasMerge: boolean | undefined;
   #queue: Promise<unknown> = Promise.resolve();
 
   constructor(twins: Written, tables: readonly Table[], random: Random) {
@@ -57,6 +59,9 @@ export class Writer {
   }
 
   async #transaction(): Promise<void> {
+    this.#hasMerge ??=
+      (await this.#twins.plain.query("SELECT WHERE current_setting('server_version_num')::int >= 150000"))
+        .rowCount === 1;
     const changes: string[] = [];
     for (let left = this.#random.between(1, 3); left > 0; left -= 1)
       changes.push(await this.#change(this.#random.pick(this.#tables)));
@@ -77,7 +82,9 @@ export class Writer {
         return [`DELETE FROM pet WHERE id = ${recent}`];
       default:
         return [
-          `INSERT INTO owner VALUES (${id})`,
+          this.#hasMerge === true
+            ? `MERGE INTO owner USING (SELECT) AS once ON id = ${id} WHEN NOT MATCHED THEN INSERT VALUES (${id})`
+            : `INSERT INTO owner VALUES (${id})`,
           ...['pet', 'visit', 'toy'].map(
             (table) => `INSERT INTO ${table} VALUES (${id}, ${id}), (-${id}, ${id})`,
           ),
@@ -110,8 +117,12 @@ export class Writer {
         table.rows += 1;
         return update(`id = ${String(table.rows)}, key = ${quoteText(table.key.value(table.rows))}`);
       case 5:
-      case 6:
-        return update([...values, `body = ${this.#body()}`].join(', '));
+      case 6: {
+        const set = [...values, `body = ${this.#body()}`].join(', ');
+        if (this.#hasMerge !== true || table.rows % 2 === 0) return update(set);
+        return `MERGE INTO ${nameOf(table)} USING (SELECT) AS once ON ${row}
+          WHEN MATCHED AND id % 7 = 0 THEN DELETE WHEN MATCHED THEN UPDATE SET ${set}`;
+      }
       default:
         return this.#insert(table, 1);
     }

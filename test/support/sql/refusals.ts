@@ -7,13 +7,11 @@ export const rereading = `INSERT INTO refused (n) VALUES (2);
 export const refusals: readonly (readonly [string, string])[] = [
   ['SELECT * FROM refused_parts TABLESAMPLE SYSTEM (50)', 'TABLESAMPLE is not supported for sharded table'],
   [
-    'MERGE INTO refused_parts r USING refused s ON r.id = s.id WHEN MATCHED THEN DELETE',
-    'cannot execute MERGE',
+    'MERGE INTO refused r USING refused_parts s ON r.id = s.id WHEN MATCHED THEN UPDATE SET n = length(r.ctid::text)',
+    'system column "ctid"',
   ],
-  [
-    'MERGE INTO refused r USING refused_parts s ON r.id = s.id WHEN MATCHED THEN DELETE',
-    'cannot execute MERGE',
-  ],
+  ["DELETE FROM refused WHERE ctid < '(1,0)'", 'system column "ctid"'],
+  ["SELECT * FROM refused WHERE ctid < '(0,5)'", 'system column "ctid"'],
   [`BEGIN; ${rereading}`, 'cannot read table "refused" again'],
   ['DELETE FROM refused WHERE ctid IN (SELECT ctid FROM refused LIMIT 1)', 'system column "ctid"'],
   ['UPDATE refused SET n = 3 RETURNING xmax = 0', 'system column "xmax"'],

@@ -30,6 +30,8 @@
 
 /* MySQL keeps the rows of IN in an index only if they are short. Otherwise it runs the subquery for each row. */
 #define SHORT_TEXT 190
+/* MySQL nests at most 63 queries. This counts also those beside each other, and leaves room for what lookups put around them. */
+#define MOST_QUERIES 30
 
 /* The statement of a subquery. */
 typedef struct Statement
@@ -63,6 +65,16 @@ has_clause(const char *sql, const char *clause)
 	return *kluster_find_outside(sql, clause) != '\0';
 }
 
+static int
+queries_in(const char *sql)
+{
+	int count = 0;
+
+	for (; (sql = strstr(sql, "SELECT ")) != NULL; sql++)
+		count++;
+	return count;
+}
+
 /* False unless the plan is one plain statement. MySQL ignores the settings that a subquery asks for. */
 static bool
 statement_of(PlannerInfo *root, const SubPlan *call, Statement *statement)
@@ -81,7 +93,7 @@ statement_of(PlannerInfo *root, const SubPlan *call, Statement *statement)
 	return item_of(scan, KLUSTER_SCAN_LOCKS) == 0 && item_of(scan, KLUSTER_SCAN_SEARCHES) == 0 &&
 		   list_nth(scan->fdw_private, KLUSTER_SCAN_CANDIDATES) == NIL &&
 		   list_nth(scan->fdw_private, KLUSTER_SCAN_PORTIONS) == NIL &&
-		   strstr(statement->sql, "SET_VAR(") == NULL;
+		   strstr(statement->sql, "SET_VAR(") == NULL && queries_in(statement->sql) <= MOST_QUERIES;
 }
 
 static Cost

@@ -107,7 +107,7 @@ key_of(const KlusterCandidates *candidates, TupleTableSlot *slot)
 	initStringInfo(&key);
 	if (locker->key_numbers == NIL)
 		appendStringInfo(&key, UINT64_FORMAT,
-						 kluster_row_number(&slot->tts_tid) - candidates->scan->first_ctid);
+						 kluster_row_number(&slot->tts_tid) / candidates->scan->ctids.step);
 	foreach(cell, locker->key_numbers)
 	{
 		bool is_null;

@@ -140,13 +140,13 @@ kluster_has_waiting_subquery(const PlannerInfo *root)
 	return false;
 }
 
-/* The lock for a change of a key depends on the new values. */
+/* The lock for a change of a key depends on the new values. A MERGE may have no action for the row. */
 static bool
 needs_its_row(PlannerInfo *root, RelOptInfo *rel)
 {
-	return root->parent_root == NULL && bms_membership(root->all_baserels) == BMS_SINGLETON &&
-		   root->parse->limitOffset == NULL && !kluster_plans_cursor && !assigns_key(root, rel) &&
-		   !kluster_has_waiting_subquery(root);
+	return root->parent_root == NULL && root->parse->commandType != CMD_MERGE &&
+		   bms_membership(root->all_baserels) == BMS_SINGLETON && root->parse->limitOffset == NULL &&
+		   !kluster_plans_cursor && !assigns_key(root, rel) && !kluster_has_waiting_subquery(root);
 }
 
 static int

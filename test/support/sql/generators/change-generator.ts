@@ -68,7 +68,53 @@ export class ChangeGenerator extends Drawing {
       () => this.chain(),
       () => this.callsAfterChange(),
       () => this.callsWithinChange(),
+      () => (this.maybe(0.85) ? this.merge() : this.dividedRead()),
     ])();
+  }
+
+  private merge(): string {
+    const table = this.pick(tables);
+    const other = this.sameOrOther(table);
+    const source = this.pick([
+      `SELECT g FROM generate_series(${this.number(rowsPerTable)}, 11) g`,
+      `SELECT id + 2 FROM ${other} WHERE ${this.condition()}`,
+      `SELECT up FROM ${other} WHERE up IS NOT NULL`,
+      `VALUES (${this.number(12)})`,
+      `VALUES (${this.number(12)}), (${this.number(12)}), (${this.number(12)})`,
+    ]);
+    const value = (): string =>
+      this.pick(['g', 'DEFAULT', `(SELECT sum(n) FROM ${other} o WHERE o.id < g)`, `get_${other}(g)`]);
+    const matched = (): string =>
+      this.pick([
+        'DELETE',
+        'DO NOTHING',
+        `UPDATE SET n = ${value()}`,
+        'UPDATE SET id = id + 20',
+        `UPDATE SET up = ${this.number(9)}, n = n + g`,
+      ]);
+    return [
+      `MERGE INTO ${table} USING (${source}) s (g) ON id = g WHEN MATCHED AND ${this.condition()} THEN ${matched()}`,
+      ...[
+        `WHEN MATCHED THEN ${matched()}`,
+        `WHEN NOT MATCHED AND g <> 10 THEN INSERT VALUES (g, ${value()}, ${this.number(9)})`,
+      ].filter(() => this.maybe(0.8)),
+    ].join(' ');
+  }
+
+  /** Reads a table in ranges of pages, or through more tables than MySQL joins. */
+  private dividedRead(): string {
+    const table = this.pick(tables);
+    const border = `'(${this.number(3)},0)'`;
+    if (this.maybe(0.8))
+      return [`BETWEEN '(0,0)' AND ${border}`, `>= ${border}`]
+        .map((range) => `SELECT * FROM ${table} WHERE ctid ${range}`)
+        .join(' UNION ALL ');
+    const joins = Array.from(
+      { length: 64 },
+      (_, at) =>
+        `LEFT JOIN ${this.pick(linkedTables)} t${String(at + 1)} ON t${String(at + 1)}.id = t${String(at)}.up`,
+    );
+    return `SELECT t0.id, t64.n FROM ${table} t0 ${joins.join(' ')}`;
   }
 
   private number(most: number): string {

@@ -127,7 +127,11 @@ const differences: readonly Difference[] = [
     advice: 'If other roles rely on them, set them on the source with ALTER DATABASE … SET.',
     query: hiddenSettings,
   },
-  usesUnsupported('MERGE', String.raw`\mmerge\s+into\M`, 'Use INSERT … ON CONFLICT.'),
+  usesUnsupported(
+    'MERGE with RETURNING or BY SOURCE',
+    String.raw`\mmerge\s+into\M[^;]*\m(returning|by\s+source)\M`,
+    'Use INSERT, UPDATE and DELETE in a WITH.',
+  ),
   usesUnsupported('TABLESAMPLE', String.raw`\mtablesample\M`, 'Use a condition with random().'),
   usesUnsupported('WHERE CURRENT OF', String.raw`\mwhere\s+current\s+of\M`, 'Name the row by its key.'),
   usesUnsupported('system columns', String.raw`\m(ctid|xmin|xmax|cmin|cmax)\M`, 'Name rows by their keys.'),
