@@ -19,8 +19,8 @@
 
 #include "base/compat.h"
 #include "read/aggregate_result.h"
-#include "read/ctid_range.h"
 #include "read/deparse.h"
+#include "read/indexes/ctid_range.h"
 #include "read/indexes/index_only.h"
 #include "read/indexes/portion_plan.h"
 #include "read/indexes/route_text.h"

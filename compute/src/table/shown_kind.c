@@ -118,7 +118,7 @@ kluster_listed_children(PG_FUNCTION_ARGS)
 
 PG_FUNCTION_INFO_V1(kluster_shown_pages);
 
-/* Readers divide a table by this number (read/ctid_range.h). Some never end with the -1 that ANALYZE gives a partitioned one. */
+/* Readers divide a table by this number (ctid_range.h). Some never end with the -1 that ANALYZE gives a partitioned one. */
 Datum
 kluster_shown_pages(PG_FUNCTION_ARGS)
 {

@@ -13,7 +13,7 @@
 #include "utils/lsyscache.h"
 
 #include "base/compat.h"
-#include "read/ctid_range.h"
+#include "read/indexes/ctid_range.h"
 #include "read/relation.h"
 #include "read/row_identity.h"
 #include "read/system_column.h"
