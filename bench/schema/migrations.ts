@@ -9,7 +9,7 @@ import { median } from '../support/statistics.ts';
 
 /** DDL on small tables. The peer is left out, because each application needs a database of its own. */
 const sizes = { full: { tables: 10, rounds: 9 }, quick: { tables: 2, rounds: 1 } } as const;
-const targets = { tables: 5, applications: 4 } as const;
+const targets = { tables: 5, applications: 4, copies: 0.5 } as const;
 
 /** Their programs, in the directory of `installApplications`. */
 const applications = {
@@ -28,7 +28,7 @@ export async function measureMigrations(servers: Servers, { quick, rounds }: Ben
     await servers.kluster.createSchema('migrations'),
   ];
   const parts = [await smallTablesPart(schemas, size.tables, rounds ?? size.rounds)];
-  return quick ? parts : [...parts, await applicationsPart(schemas, servers.directory)];
+  return quick ? parts : [...parts, ...(await applicationParts(schemas, servers.directory))];
 }
 
 function partOf(work: string, [plain, own]: Both<number>, atMost: number, method: string): Part {
@@ -108,14 +108,46 @@ async function migrate(beside: Schema, name: string, file: string, directories: 
   return { milliseconds, objects };
 }
 
-async function applicationsPart(schemas: Both<Schema>, workspace: string): Promise<Part> {
+const copy = (beside: Schema, name: string): Promise<number> =>
+  beside.withSession(async (session) => {
+    const begun = performance.now();
+    await session.query(
+      `CREATE DATABASE ${session.escapeIdentifier(`${name}_copy`)} TEMPLATE ${session.escapeIdentifier(name)}`,
+    );
+    return performance.now() - begun;
+  });
+
+function copiesPart(copies: Both<number>, migrations: number, each: readonly string[]): Part {
+  const work = 'copies of these three databases with `TEMPLATE`';
+  const share = figureOf(work, 'copies ÷ migrations');
+  const part = partOf(
+    work,
+    copies,
+    targets.copies,
+    `Copies: each right after its migrations; copy ÷ migrations in ms, ${each.join(', ')}.`,
+  );
+  return {
+    ...part,
+    target: `≤ ${String(targets.copies)} × the migrations`,
+    figures: { ...part.figures, [share]: copies[1] / migrations },
+    targets: { [share]: { atMost: targets.copies } },
+  };
+}
+
+async function applicationParts(schemas: Both<Schema>, workspace: string): Promise<Part[]> {
   const installed = await installApplications(Object.keys(applications).map((title) => title.toLowerCase()));
   const sums: [number, number] = [0, 0];
   const each: string[] = [];
+  const copies: [number, number] = [0, 0];
+  const eachCopy: string[] = [];
   const faults: string[] = [];
   for (const [title, file] of Object.entries(applications)) {
     const plain = await migrate(schemas[0], title.toLowerCase(), file, [installed, workspace]);
     const own = await migrate(schemas[1], title.toLowerCase(), file, [installed, workspace]);
+    const copied = await copy(schemas[1], title.toLowerCase());
+    copies[0] += await copy(schemas[0], title.toLowerCase());
+    copies[1] += copied;
+    eachCopy.push(`${title} ${shown(copied)} ÷ ${shown(own.milliseconds)}`);
     sums[0] += plain.milliseconds;
     sums[1] += own.milliseconds;
     each.push(`${title} ${shown(own.milliseconds)} ÷ ${shown(plain.milliseconds)}`);
@@ -125,8 +157,11 @@ async function applicationsPart(schemas: Both<Schema>, workspace: string): Promi
       );
   }
   const method = `Migrations: one run in an empty database, without the start of Python; in ms, ${each.join(', ')}.`;
-  return {
-    ...partOf('all migrations of Miniflux, Synapse and MLflow', sums, targets.applications, method),
-    faults,
-  };
+  return [
+    {
+      ...partOf('all migrations of Miniflux, Synapse and MLflow', sums, targets.applications, method),
+      faults,
+    },
+    copiesPart(copies, sums[1], eachCopy),
+  ];
 }

@@ -449,6 +449,7 @@ finish_query(QueryDesc *query, bool is_outermost)
 	/* All parts of the statement make their changes, before these are sent and checked. */
 	kluster_execute_rest(query->estate);
 	kluster_finish_changes(query->estate);
+	kluster_finish_changing(query->estate);
 	kluster_keep_trigger_order(query->estate);
 
 	/* Runs the actions of foreign keys and the AFTER triggers. These must see all changes, and must not catch their errors. */

@@ -34,6 +34,7 @@ test.for(seeds)(
         jobs,
         restores,
         hasStandby: hasStandby(seed),
+        locale: seed % 2 === 0 ? '' : "LOCALE_PROVIDER icu ICU_LOCALE 'en-US'",
         log,
       });
       expect(lived.commits).toBeGreaterThan(jobs);

@@ -149,9 +149,16 @@ export async function joinComputeNode(
 
 type Cleanup = () => Promise<void>;
 
+export interface ComputeOptions {
+  /** The MySQL servers write binary logs. */
+  readonly hasLogs?: boolean;
+  /** Further variables for PostgreSQL. */
+  readonly environment?: Readonly<Record<string, string>>;
+}
+
 async function start(
   directory: string,
-  compute: { readonly port: number; readonly parameters: readonly string[]; readonly hasLogs: boolean },
+  compute: { readonly port: number; readonly parameters: readonly string[] } & Required<ComputeOptions>,
   cleanups: Cleanup[],
 ): Promise<Servers> {
   const owned = async <T extends { stop(): Promise<void> }>(starting: Promise<T>): Promise<T> => {
@@ -168,19 +175,25 @@ async function start(
   const home = join(directory, 'compute');
   await mkdir(home);
   await chown(home, owner.uid, owner.gid);
-  const postgres = await owned(startPostgresIn(home, { hostaddr, port: compute.port }, settings));
+  const postgres = await owned(
+    startPostgresIn(
+      home,
+      { hostaddr, port: compute.port },
+      { ...settings, environment: { ...settings.environment, ...compute.environment } },
+    ),
+  );
   return { metadata, shards, postgres };
 }
 
 /**
  * The directory must be accessible for engines; PostgreSQL uses `port` on 127.0.0.1. The caller must stop
- * everything. `hasLogs`: the MySQL servers write binary logs.
+ * everything.
  */
 export async function startComputeEngines(
   directory: string,
   port: number,
   parameters: readonly string[] = [],
-  { hasLogs = false } = {},
+  { hasLogs = false, environment = {} }: ComputeOptions = {},
 ): Promise<ComputeEngines> {
   const cleanups: Cleanup[] = [];
   const stop = async (): Promise<void> => {
@@ -190,7 +203,7 @@ export async function startComputeEngines(
     if (failures.length > 0) throw failures[0];
   };
   try {
-    const servers = await start(directory, { port, parameters, hasLogs }, cleanups);
+    const servers = await start(directory, { port, parameters, hasLogs, environment }, cleanups);
     await Promise.all([servers.metadata, ...servers.shards].map(addAccount));
     await Promise.all(servers.shards.map(nameShard));
     const topology = topologyOf(servers, await makeLogs(servers.metadata));

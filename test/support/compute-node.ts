@@ -1,6 +1,6 @@
 import { Client } from 'pg';
 import { onTestFinished, TestRunner } from 'vitest';
-import { startComputeEngines, type ComputeEngines } from './compute-engines.ts';
+import { startComputeEngines, type ComputeEngines, type ComputeOptions } from './compute-engines.ts';
 import { scratchDirectory } from './scratch.ts';
 import { afterFile } from './run/after-file.ts';
 
@@ -20,9 +20,9 @@ export interface ComputeNode extends Omit<ComputeEngines, 'stop'> {
 export async function startComputeNode(
   port: number,
   parameters: readonly string[] = [],
-  { hasLogs = false } = {},
+  options: ComputeOptions = {},
 ): Promise<ComputeNode> {
-  const engines = await startComputeEngines(await scratchDirectory(), port, parameters, { hasLogs });
+  const engines = await startComputeEngines(await scratchDirectory(), port, parameters, options);
   afterFile(() => engines.stop());
   const { hostaddr: host, ...superuser } = engines.address;
   const session: ComputeNode['session'] = async (database = 'postgres', { user, password } = superuser) => {

@@ -18,13 +18,15 @@ export interface ServerPair {
   compare(statement: Statement): Promise<string | undefined>;
   /** The same with an existing result of the compute node. */
   compareWith(there: Outcome, statement: Statement): Promise<string | undefined>;
+  /** The same servers with a new database, for which these are the options. */
+  withDatabase(name: string, options: string): Promise<ServerPair>;
 }
 
 export const withoutPlacement = (sql: string): string => sql.replace(/\s*WITH \(shard = \w+\)/gu, '');
 
-async function plainSession(server: PostgresServer): Promise<Client> {
+async function plainSession(server: PostgresServer, database: string): Promise<Client> {
   const { hostaddr: host, port, user, password } = server.address;
-  const client = new Client({ host, port, user, password, database: 'postgres' });
+  const client = new Client({ host, port, user, password, database });
   await client.connect();
   afterFile(() => client.end());
   return client;
@@ -36,7 +38,11 @@ export async function startServerPair(port: number, parameters: readonly string[
   const installation = await postgresWithExtension();
   const server = await startPostgresServer('127.0.0.1', port + 1, { installation, isCopy: true });
   afterFile(() => server.stop());
-  const [compute, plain] = [await node.session(), await plainSession(server)];
+  return pairIn(node, server, 'postgres');
+}
+
+async function pairIn(node: ComputeNode, server: PostgresServer, database: string): Promise<ServerPair> {
+  const [compute, plain] = [await node.session(database), await plainSession(server, database)];
   const compareWith = async (there: Outcome, statement: Statement): Promise<string | undefined> => {
     const here = await outcomeOf(plain, { ...statement, text: withoutPlacement(statement.text) });
     return difference(statement, there, here);
@@ -52,5 +58,9 @@ export async function startServerPair(port: number, parameters: readonly string[
     },
     compare: async (statement) => compareWith(await outcomeOf(compute, statement), statement),
     compareWith,
+    withDatabase: async (name, options) => {
+      for (const session of [compute, plain]) await session.query(`CREATE DATABASE ${name} ${options}`);
+      return pairIn(node, server, name);
+    },
   };
 }

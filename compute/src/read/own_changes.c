@@ -205,10 +205,14 @@ kluster_end_changes_level(int level, bool is_commit)
 /* The running statements, once for each table that they change. */
 static List *changing = NIL;
 
+/* Those of them that have only their AFTER triggers left. */
+static List *finished = NIL;
+
 static void
 end_changing(void *argument)
 {
 	changing = list_delete_ptr(changing, argument);
+	finished = list_delete_ptr(finished, argument);
 }
 
 void
@@ -228,6 +232,42 @@ bool
 kluster_is_changing_rows(void)
 {
 	return changing != NIL;
+}
+
+void
+kluster_finish_changing(EState *estate)
+{
+	MemoryContext caller = MemoryContextSwitchTo(TopMemoryContext);
+
+	if (list_member_ptr(changing, estate))
+		finished = list_append_unique_ptr(finished, estate);
+	MemoryContextSwitchTo(caller);
+}
+
+/* NULL is COPY. ON CONFLICT DO UPDATE has a second entry for its table. */
+static bool
+only_inserts(const PlannedStmt *statement)
+{
+	int tables = 0;
+	const ListCell *cell;
+
+	if (statement == NULL)
+		return true;
+	foreach(cell, statement->rtable)
+		tables += lfirst_node(RangeTblEntry, cell)->rtekind == RTE_RELATION;
+	return statement->commandType == CMD_INSERT && tables == 1;
+}
+
+bool
+kluster_changes_need_branches(void)
+{
+	ListCell *cell;
+
+	foreach(cell, changing)
+		if (!list_member_ptr(finished, lfirst(cell)) &&
+			!only_inserts(((EState *) lfirst(cell))->es_plannedstmt))
+			return true;
+	return false;
 }
 
 EState *

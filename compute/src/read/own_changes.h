@@ -41,6 +41,12 @@ extern bool kluster_is_changing_rows(void);
 /* The innermost one; NULL: none. */
 extern EState *kluster_changing_statement(void);
 
+/* All changes of the statement are made and checked. */
+extern void kluster_finish_changing(EState *estate);
+
+/* May a running statement still read rows? It tells its own changes from the former rows only as long as they are not committed. */
+extern bool kluster_changes_need_branches(void);
+
 /* Grows with each change of this session. */
 extern uint64 kluster_noted_changes(void);
 

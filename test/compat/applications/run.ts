@@ -26,6 +26,15 @@ const fromNpm = (name: string): Application => ({
   command: [process.execPath, `${name}.mjs`],
 });
 
+const withDjango = (name: string, program: string): Application => ({
+  name,
+  install: [
+    ['python3', '-m', 'venv', 'django-env'],
+    ['django-env/bin/pip', 'install', '--quiet', 'django==5.2.20', 'psycopg2-binary'],
+  ],
+  command: ['django-env/bin/python', program],
+});
+
 const applications: readonly Application[] = [
   fromNpm('graphile-worker'),
   fromNpm('pg-boss'),
@@ -71,14 +80,8 @@ const applications: readonly Application[] = [
     install: [['ruby', '-e', 'require "active_record"; require "pg"']],
     command: ['ruby', 'forum.rb'],
   },
-  {
-    name: 'django',
-    install: [
-      ['python3', '-m', 'venv', 'django-env'],
-      ['django-env/bin/pip', 'install', '--quiet', 'django==5.2.20', 'psycopg2-binary'],
-    ],
-    command: ['django-env/bin/python', 'django-site.py'],
-  },
+  withDjango('django', 'django-site.py'),
+  withDjango('django-parallel', 'django-parallel.py'),
 ];
 const deadlineMs = 600_000;
 

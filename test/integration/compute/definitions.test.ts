@@ -359,14 +359,22 @@ test('ALTER TABLE tells the command that moves a table, if the role must not mov
   await sql.query(`DROP TABLE "it's"`);
 });
 
-test('a database cannot have the locale of a language, and is no copy of another', async () => {
-  await expect(
-    sql.query("CREATE DATABASE other LOCALE 'de_DE.UTF-8' TEMPLATE template0"),
-  ).rejects.toMatchObject({
-    code: '0A000',
-    hint: 'Leave LOCALE, LC_COLLATE and LC_CTYPE out.',
-  });
-  await expect(sql.query('CREATE DATABASE other TEMPLATE postgres')).rejects.toMatchObject({ code: '0A000' });
+test('the copy of a database has its rows and the positions of its sequences', async () => {
+  await expect(sql.query('CREATE DATABASE other TEMPLATE postgres')).rejects.toMatchObject({ code: '55006' });
+  await sql.query('CREATE DATABASE mould');
+  const mould = await node.session('mould');
+  await mould.query(
+    'CREATE TABLE part (id serial PRIMARY KEY); INSERT INTO part VALUES (DEFAULT), (DEFAULT)',
+  );
+  await mould.query('CREATE DATABASE casting TEMPLATE mould');
+  for (const session of [mould, await node.session('casting')]) {
+    await session.query('INSERT INTO part VALUES (DEFAULT)');
+    expect((await session.query('SELECT array_agg(id ORDER BY id) AS ids FROM part')).rows).toEqual([
+      { ids: [1, 2, 3] },
+    ]);
+    await session.end();
+  }
+  for (const name of ['mould', 'casting']) await sql.query(`DROP DATABASE ${name}`);
 });
 
 test('TRUNCATE empties the table, and is undone by ROLLBACK', async () => {

@@ -1,4 +1,4 @@
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ChangeGenerator, changedRows } from '../../support/sql/generators/change-generator.ts';
 import { generatedTables, tableNames } from '../../support/sql/generated-tables.ts';
 import { IndexGenerator } from '../../support/sql/generators/index-generator.ts';
@@ -147,4 +147,24 @@ test('indexes of every kind change no result', { timeout: 3_600_000 }, async () 
     await pair.run('DROP TABLE IF EXISTS indexed');
   }
   expect(differences.join('\n\n')).toBe('');
+});
+
+test('queries and indexes follow the locale of their database', { timeout: 3_600_000 }, async () => {
+  const usual = pair;
+  onTestFinished(() => {
+    pair = usual;
+  });
+  const locale = process.env['KLUSTER_TEST_LOCALE'] ?? "LOCALE_PROVIDER icu ICU_LOCALE 'en-US'";
+  pair = await usual.withDatabase('spoken', `TEMPLATE template0 ${locale}`);
+  const generator = new QueryGenerator(seed + 4);
+  const found: (string | undefined)[] = [];
+  for (const sql of ["SET TimeZone = 'Europe/Berlin'", ...generatedTables, ...indexedObjects])
+    await pair.run(sql);
+  for (const table of tableNames) await pair.run(generator.rows(table, rowsPerTable));
+  for (let count = 0; count < queries / 5; count += 1) found.push(await pair.compare(generator.query()));
+  for (let at = 1; at < schemas; at += 1) {
+    found.push(...(await compareIndexed(new IndexGenerator(seed - at))));
+    await pair.run('DROP TABLE IF EXISTS indexed');
+  }
+  expect(found.filter((text) => text !== undefined).join('\n')).toBe('');
 });

@@ -159,12 +159,21 @@ describe('the check of an import', { timeout: 480_000 }, () => {
       CREATE TABLE u (x varchar(5) CHECK (x > 'a')); INSERT INTO t VALUES ('B'), ('b'); INSERT INTO u VALUES ('B'), ('b')`,
       'sorted',
     );
-    const checked = await new DefinitionImport(node, { ...source.address, database: 'sorted' }).check();
+    const sorted = new DefinitionImport(node, { ...source.address, database: 'sorted' });
+    const checked = await sorted.check({ locale: 'C.UTF-8' });
     expect(texts(errorsOf(checked))).toEqual({
       'table public.low': has(/^1 row .*\(B\).*bounds/u),
       'table public.u': has('u_x_check'),
     });
-    expect(texts(checked.report.findings)['collation']).toContain('orders text by de');
+    expect(texts(checked.report.findings)['collation']).toContain('orders text by icu:de');
+    expect(texts((await sorted.check({ locale: 'xx_YY.UTF-8' })).report.findings)).toMatchObject({
+      locale: has(/invalid locale name.*--locale icu:xx-YY/u),
+      'indexes on text': has('only equality'),
+    });
+    const kept = await sorted.check();
+    expect(texts(kept.report.findings)).not.toHaveProperty('collation');
+    await sorted.define(kept);
+    expect(await run(sorted.address, "SELECT 'a' < 'B' AS less")).toEqual([{ less: true }]);
   });
 
   it('finds what only a newer PostgreSQL has', async () => {
@@ -256,7 +265,9 @@ describe('the check with choices of the user', { timeout: 480_000 }, () => {
        INSERT INTO page SELECT 'cats' FROM generate_series(1, 1200); INSERT INTO page VALUES (NULL), ('added'), ('straße')`,
       'words',
     );
-    const checked = await new DefinitionImport(node, { ...newer.address, database: 'words' }).check();
+    const checked = await new DefinitionImport(node, { ...newer.address, database: 'words' }).check({
+      locale: 'C.UTF-8',
+    });
     const [stem] = await run(node.address, "SELECT to_tsvector('english', 'added')::text AS text");
     expect(texts(errorsOf(checked))).toEqual({
       'column public.page.loud': has('STRASSE would become STRAßE'),
@@ -264,7 +275,7 @@ describe('the check with choices of the user', { timeout: 480_000 }, () => {
     });
     expect(texts(checked.report.findings)).toMatchObject({
       'column public.page.words': has('later ones may not'),
-      collation: has('upper, lower and initcap'),
+      'character classes': has('upper, lower and initcap'),
     });
   });
 

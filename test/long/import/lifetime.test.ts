@@ -1,5 +1,6 @@
 import type { ClientConfig } from 'pg';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
 import type { JsonObject } from '../../../src/base/core/json.ts';
 import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { Random } from '../../chaos/support/random.ts';
@@ -33,7 +34,7 @@ const configOf = ({ hostaddr: host, port, user, password, database }: SqlAddress
 });
 
 /** An installation with a cluster, an empty source, and a plain PostgreSQL. */
-async function startServers(haMode: 'rbr' | 'no_rep') {
+async function startServers(haMode: 'rbr' | 'no_rep', locale: string) {
   const installation = await ProcessInstallation.start(await scratchDirectory(), { network, machines: 2 });
   onTestFinished(() => installation.end());
   const probe = await CatalogProbe.open(installation.home);
@@ -41,10 +42,14 @@ async function startServers(haMode: 'rbr' | 'no_rep') {
   const source = await startSourceServer(await scratchDirectory(), {
     hostaddr: `${network}.2`,
     database: oddDatabase,
+    locale,
   });
   onTestFinished(() => source.stop());
   const plain = await startPostgresServer(`${network}.3`, 5432);
   onTestFinished(() => plain.stop());
+  await withPostgres(plain.address, AbortSignal.timeout(60_000), (session) =>
+    session.query(`CREATE DATABASE model ${locale}`),
+  );
   const shape = { ha_mode: haMode, nodes: haMode === 'rbr' ? '3' : '1', shards: '2', comps: '2' };
   const paras = { ...shape, dbcfg: '1', max_connections: '60' };
   const cluster = Number(
@@ -66,12 +71,18 @@ test.for(seeds)(
     onTestFailed(({ task }) => {
       for (const { message, diff = '' } of task.result?.errors ?? []) log(`FAILED: ${message}\n${diff}`);
     });
-    const servers = await startServers(seed % 4 === 0 ? 'rbr' : 'no_rep');
+    const servers = await startServers(
+      seed % 4 === 0 ? 'rbr' : 'no_rep',
+      seed % 2 === 0 ? '' : "TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en-US'",
+    );
     const { installation, source, cluster, nodes, shards } = servers;
-    const application = new Application(await connect(configOf(servers.plain.address)), [
-      { side: 'source', address: configOf(source.address) },
-      ...nodes(oddDatabase).map((address) => ({ side: 'cluster' as const, address })),
-    ]);
+    const application = new Application(
+      await connect(configOf({ ...servers.plain.address, database: 'model' })),
+      [
+        { side: 'source', address: configOf(source.address) },
+        ...nodes(oddDatabase).map((address) => ({ side: 'cluster' as const, address })),
+      ],
+    );
     onTestFinished(() => application.close());
     const trial = new Twins(application.plain, nodes('postgres').slice(0, 1));
     await trial.reconnect();

@@ -22,6 +22,8 @@ export interface SourceSettings {
   readonly installation?: PostgresInstallation;
   /** Default: `shop`. */
   readonly database?: string;
+  /** Options of CREATE DATABASE. */
+  readonly locale?: string;
   /** As `name=value`. They replace the default `wal_level=logical`. */
   readonly parameters?: readonly string[];
   /** With a certificate for `hostaddr`, from an authority of its own. */
@@ -121,7 +123,9 @@ export async function startSourceServer(
   };
   const addDatabase = async (database: string, encoding = 'UTF8'): Promise<SourceAddress> => {
     const options =
-      encoding === 'UTF8' ? '' : `TEMPLATE template0 LOCALE 'C' ENCODING ${quoteText(encoding)}`;
+      encoding === 'UTF8'
+        ? (settings.locale ?? '')
+        : `TEMPLATE template0 LOCALE 'C' ENCODING ${quoteText(encoding)}`;
     await run(server.address, `CREATE DATABASE ${quoteIdentifier(database)} OWNER owner ${options}`);
     return { ...address, database };
   };

@@ -2,6 +2,7 @@ import { expect } from 'vitest';
 import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
 import type { JsonObject } from '../../../src/base/core/json.ts';
 import { quotedName } from '../../../src/base/core/parameters/sql-name.ts';
+import { quoteIdentifier } from '../../../src/base/engines/postgres/quote.ts';
 import type { ShardedTable } from '../../../src/base/engines/postgres/sharded-tables.ts';
 import { addSome, changes, dropTable } from './definitions.ts';
 import { computedIndexes } from './indexes.ts';
@@ -193,10 +194,25 @@ const ddl: Action = async (life) => {
 
 const migration: Action = (life) => life.writer.between(() => migrateBesideWrites(life));
 
+/** The life goes on in the copy of a copy, whose templates are gone. */
+const template: Action = async (life) => {
+  const own = quoteIdentifier(oddDatabase);
+  life.wayBack = null;
+  await life.writer.between(() =>
+    life.twins.fromOutside([
+      `CREATE DATABASE mould TEMPLATE ${own}`,
+      `DROP DATABASE ${own} WITH (FORCE)`,
+      `CREATE DATABASE ${own} TEMPLATE mould`,
+      'DROP DATABASE mould WITH (FORCE)',
+    ]),
+  );
+};
+
 /** A new feature joins the lifetime test with a line here. */
 export const actions = {
   ddl,
   migration,
+  template,
   move,
   moveBack,
   split,

@@ -24,11 +24,13 @@ export interface Lifetime extends Plan {
   readonly restores: number;
   /** Whether the cluster keeps a standby cluster, which must equal it after each job. */
   readonly hasStandby?: boolean;
+  /** Options of CREATE DATABASE. */
+  readonly locale?: string;
 }
 
 /** The number of shards does not change while these run, so a moment in their middle can be restored too. */
 const withMiddle: ReadonlySet<ActionName> = new Set(['move', 'backup', 'switchover']);
-const withoutJob: ReadonlySet<ActionName> = new Set(['ddl', 'migration', 'failover']);
+const withoutJob: ReadonlySet<ActionName> = new Set(['ddl', 'migration', 'template', 'failover']);
 
 /** An installation and a plain PostgreSQL, in which clusters live one after the other. */
 export class Lifetimes {
@@ -62,8 +64,8 @@ export class Lifetimes {
     const nodes = haMode === 'no_rep' ? '1' : '3';
     const cluster = await this.#createCluster({ ha_mode: haMode, nodes, shards: '2', comps: '2' });
     const addresses = await this.#addresses(cluster);
-    await administer(addresses[0] ?? expect.fail('there is no compute node'), [createDatabase]);
-    const twins = new Twins(await this.#plainDatabase(), addresses);
+    await administer(addresses[0] ?? expect.fail('there is no compute node'), [createDatabase(lifetime)]);
+    const twins = new Twins(await this.#plainDatabase(lifetime), addresses);
     const life = new Life({ installation: this.#installation, probe: this.#probe, cluster, twins }, lifetime);
     const standby =
       lifetime.hasStandby === true
@@ -146,19 +148,20 @@ export class Lifetimes {
   }
 
   /** Without what an earlier lifetime has left. */
-  async #plainDatabase(): Promise<Client> {
+  async #plainDatabase(lifetime: Lifetime): Promise<Client> {
     const { hostaddr: host, port, user, password } = this.#plain.address;
     const address = { host, port, user, password, database: oddDatabase };
     await administer(address, [
       `DROP DATABASE IF EXISTS ${quoteIdentifier(oddDatabase)} WITH (FORCE)`,
       `DROP ROLE IF EXISTS ${quoteIdentifier(oddRole)}`,
-      createDatabase,
+      createDatabase(lifetime),
     ]);
     return connect(address);
   }
 }
 
-const createDatabase = `CREATE DATABASE ${quoteIdentifier(oddDatabase)}`;
+const createDatabase = ({ locale = '' }: Lifetime): string =>
+  `CREATE DATABASE ${quoteIdentifier(oddDatabase)} TEMPLATE template0 ${locale}`;
 
 async function administer(server: ClientConfig, statements: readonly string[]): Promise<void> {
   const session = await connect({ ...server, database: 'postgres' });

@@ -75,6 +75,23 @@ export class Twins {
     this.#nodes = await Promise.all(this.#addresses.map((address) => connect(address)));
   }
 
+  /** Runs statements in the database `postgres`, on the compute nodes in turn, without the usual sessions. */
+  async fromOutside(statements: readonly string[]): Promise<void> {
+    await Promise.all(this.#nodes.map((session) => session.end()));
+    for (const [at, statement] of statements.entries()) {
+      const session = await connect({
+        ...this.#addresses[at % this.#addresses.length],
+        database: 'postgres',
+      });
+      try {
+        await session.query(statement);
+      } finally {
+        await session.end();
+      }
+    }
+    await this.reconnect();
+  }
+
   /** The compute nodes take turns. */
   node(): Client {
     this.#turn += 1;

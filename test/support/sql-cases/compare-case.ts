@@ -28,6 +28,7 @@ export interface CaseServers {
 /** Their defaults depend on how a server was created. */
 const copiedSettings = ['TimeZone', 'DateStyle', 'default_text_search_config', 'lc_monetary'];
 const shownLines = 8;
+const locale = process.env['KLUSTER_TEST_LOCALE'];
 
 type Defer = (cleanup: () => Promise<unknown>) => void;
 
@@ -72,7 +73,9 @@ async function playBoth(
   const { user = '' } = cluster;
   const database = `sql_case_${randomBytes(4).toString('hex')}`;
   for (const client of [cluster, monitor]) {
-    await client.query(`CREATE DATABASE ${database} OWNER ${escapeIdentifier(user)}`);
+    await client.query(
+      `CREATE DATABASE ${database} OWNER ${escapeIdentifier(user)} ${locale === undefined ? '' : `TEMPLATE template0 ${locale}`}`,
+    );
     defer(() => eventually(() => client.query(`DROP DATABASE ${database} WITH (FORCE)`)));
   }
   const open = async (config: ClientConfig): Promise<CaseSession> => {

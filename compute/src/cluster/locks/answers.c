@@ -14,6 +14,7 @@
 #include "base/wait_note.h"
 #include "base/wakeup.h"
 #include "cluster/locks/answers.h"
+#include "cluster/locks/demands.h"
 #include "cluster/members/members.h"
 #include "topology/topology.h"
 
@@ -76,6 +77,7 @@ answer_of(List *answers, uint32 comp_id)
 static void
 raise_answer(const KlusterAnswer *answer, const char *relation)
 {
+	kluster_raise_unmet_demand(answer->sqlstate, relation, answer->comp_id);
 	if (answer->sqlstate == ERRCODE_LOCK_NOT_AVAILABLE)
 		ereport(ERROR,
 				(errcode(answer->sqlstate), errmsg("could not obtain lock on relation \"%s\"", relation),

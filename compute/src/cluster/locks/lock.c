@@ -10,7 +10,9 @@
 #include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_database.h"
 #include "catalog/pg_namespace.h"
+#include "commands/dbcommands.h"
 #include "common/hashfn.h"
 #include "miscadmin.h"
 #include "utils/fmgroids.h"
@@ -180,11 +182,32 @@ acquire_relation(KlusterLock *lock, bool nowait)
 	}
 }
 
+bool
+kluster_locks_database(const KlusterLock *lock)
+{
+	return lock->schema != NULL && *lock->schema == '\0' && lock->key == DatabaseRelationId;
+}
+
+static void
+acquire_database(KlusterLock *lock)
+{
+	Oid database = get_database_oid(lock->name, true);
+	LOCKTAG tag;
+
+	if (!OidIsValid(database))
+		return;
+	SET_LOCKTAG_OBJECT(tag, InvalidOid, DatabaseRelationId, database, 0);
+	acquire_tag(lock, &tag, false);
+	lock->tag = tag;
+}
+
 void
 kluster_acquire(KlusterLock *lock, bool nowait)
 {
 	KLUSTER_ASSERT(!lock->is_taken);
-	if (lock->schema != NULL)
+	if (kluster_locks_database(lock))
+		acquire_database(lock);
+	else if (lock->schema != NULL)
 		acquire_relation(lock, nowait);
 	else
 	{

@@ -36,6 +36,9 @@ extern KlusterLock *kluster_name_lock(const char *name, LOCKMODE mode);
 #define KLUSTER_USES_NAME RowExclusiveLock
 #define KLUSTER_CHANGES_NAME ShareRowExclusiveLock
 
+/* Is `name` a database (demands.h)? */
+extern bool kluster_locks_database(const KlusterLock *lock);
+
 extern LOCKTAG kluster_name_tag(const KlusterLock *lock);
 
 extern KlusterLock *kluster_copy_lock(const KlusterLock *lock);

@@ -16,6 +16,7 @@
 #include "base/compat.h"
 #include "base/ddl_settings.h"
 #include "base/wakeup.h"
+#include "base/worker.h"
 #include "cluster/locks/answers.h"
 #include "cluster/locks/notes.h"
 #include "cluster/locks/table_locks.h"
@@ -60,6 +61,14 @@ begin_locking(void)
 	tag = kluster_token_tag(token);
 	(void) LockAcquire(&tag, ExclusiveLock, true, false);
 	own.locker.token = token;
+}
+
+void
+kluster_lock_from_home(void)
+{
+	begin_locking();
+	if (own.locks == NIL)
+		strlcpy(own.locker.database, KLUSTER_HOME_DATABASE, NAMEDATALEN);
 }
 
 uint64

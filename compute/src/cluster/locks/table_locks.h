@@ -38,6 +38,9 @@ extern bool kluster_has_lock(const KlusterLock *lock);
 /* Number of locks on names that the transaction has. */
 extern int kluster_count_name_locks(void);
 
+/* Before the first lock of a transaction that locks no table: its holders stay out of the current database. */
+extern void kluster_lock_from_home(void);
+
 /* Records that the transaction runs DDL. Returns its token, which identifies it in the whole cluster. */
 extern uint64 kluster_begin_defining(void);
 

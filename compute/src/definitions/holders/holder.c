@@ -25,6 +25,7 @@
 #include "base/wakeup.h"
 #include "base/worker.h"
 #include "cluster/locks/children.h"
+#include "cluster/locks/demands.h"
 #include "cluster/locks/followed.h"
 #include "cluster/locks/holders.h"
 #include "cluster/locks/lock.h"
@@ -33,6 +34,7 @@
 #include "definitions/log/ddl_failure.h"
 #include "definitions/log/ddl_leftover.h"
 #include "definitions/log/ddl_shared.h"
+#include "definitions/log/ddl_snapshot.h"
 #include "definitions/log/ddl_store.h"
 #include "remote/connections/fence.h"
 #include "topology/closure.h"
@@ -217,6 +219,9 @@ take(KlusterLock *lock)
 {
 	MemoryContext caller;
 
+	/* Nobody can change a template in a standby, and its applier may have to get in. */
+	if (kluster_locks_database(lock) && locker->comp_id == KLUSTER_FOLLOWED_NODE)
+		return;
 	is_waiting = true;
 	if (lock->schema != NULL)
 		await_entry(locker->after);
@@ -269,7 +274,14 @@ take_locks(void)
 		return;
 	take_first(wanted, list_length(wanted));
 	for (int i = locker->settled; i < list_length(wanted) && !goes_on_by_itself(); i++)
-		kluster_check_children(list_nth(wanted, i), held);
+	{
+		const KlusterLock *lock = list_nth(wanted, i);
+
+		if (kluster_locks_database(lock))
+			kluster_end_readers_of(lock->name);
+		kluster_check_demand(lock);
+		kluster_check_children(lock, held);
+	}
 }
 
 static void

@@ -74,11 +74,11 @@ kluster_loads_snapshot(void)
 }
 
 void
-kluster_lock_applying(void)
+kluster_lock_applying(Oid database)
 {
 	LOCKTAG tag;
 
-	SET_LOCKTAG_ADVISORY(tag, MyDatabaseId, LOCK_KEY, 0, LOCK_CLASS);
+	SET_LOCKTAG_ADVISORY(tag, database, LOCK_KEY, 0, LOCK_CLASS);
 	(void) LockAcquire(&tag, ExclusiveLock, false, false);
 }
 
@@ -167,6 +167,18 @@ void
 kluster_store_begun_compaction(uint64 compaction)
 {
 	(void) with_progress("compaction", compaction, true);
+}
+
+int64
+kluster_missed_content(Oid view)
+{
+	return (int64) with_progress(psprintf("view %u", view), 0, false);
+}
+
+void
+kluster_store_missed_content(Oid view, int64 content)
+{
+	(void) with_progress(psprintf("view %u", view), (uint64) content, true);
 }
 
 void
@@ -386,7 +398,7 @@ kluster_apply(const List *entries, bool is_continued, bool is_last_resort)
 	StartTransactionCommand();
 	/* An attempt that has failed leaves its role. */
 	SetSessionAuthorization(BOOTSTRAP_SUPERUSERID, true);
-	kluster_lock_applying();
+	kluster_lock_applying(MyDatabaseId);
 	applied = with_progress(scope, 0, false);
 	foreach(cell, entries)
 	{

@@ -9,7 +9,7 @@
 #include "definitions/log/ddl_store.h"
 
 /* Allows only one transaction of this database to append to the log or to apply an entry, until its end. */
-extern void kluster_lock_applying(void);
+extern void kluster_lock_applying(Oid database);
 
 /* The last entry that this database has applied. */
 extern uint64 kluster_applied(void);
@@ -35,6 +35,10 @@ extern void kluster_store_begun_snapshot(uint64 id);
 /* The same for the compaction (ddl_compaction.h) whose first entry this compute node has reached. */
 extern uint64 kluster_begun_compaction(void);
 extern void kluster_store_begun_compaction(uint64 compaction);
+
+/* The last content of a materialized view (views/view_rows.h) that was gone when this node came to load it; 0: none. */
+extern int64 kluster_missed_content(Oid view);
+extern void kluster_store_missed_content(Oid view, int64 content);
 
 /* Records that an administrator has changed the definitions of this compute node alone. */
 extern void kluster_store_local_change(void);

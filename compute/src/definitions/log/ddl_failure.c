@@ -226,7 +226,7 @@ kluster_skip_ddl(PG_FUNCTION_ARGS)
 						errmsg("entry " UINT64_FORMAT " of the DDL log belongs to database \"%s\"", id,
 							   failure.database),
 						errhint("Connect to that database.")));
-	kluster_lock_applying();
+	kluster_lock_applying(MyDatabaseId);
 	if (kluster_applied() >= id)
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("entry " UINT64_FORMAT " of the DDL log has been applied meanwhile", id)));

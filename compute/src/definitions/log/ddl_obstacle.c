@@ -8,7 +8,6 @@
 #include "access/transam.h"
 #include "access/xact.h"
 #include "catalog/pg_type.h"
-#include "commands/dbcommands.h"
 #include "executor/spi.h"
 #include "storage/procarray.h"
 #include "utils/guc.h"
@@ -145,8 +144,6 @@ kluster_clear_way(Node *statement)
 		load_libraries();
 	if (IsA(statement, AlterDomainStmt))
 		hide_columns_of_domains(true);
-	if (IsA(statement, CreatedbStmt))
-		TerminateOtherDBBackends(get_database_oid("template1", false));
 	if (IsA(statement, DropRoleStmt))
 		foreach(cell, castNode(DropRoleStmt, statement)->roles)
 			end_sessions_of_owner(get_rolespec_oid(lfirst(cell), true));

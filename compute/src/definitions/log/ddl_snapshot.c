@@ -147,8 +147,8 @@ is_application(const char *name)
 	return application_name != NULL && strcmp(application_name, name) == 0;
 }
 
-static void
-end_readers_of(const char *database)
+void
+kluster_end_readers_of(const char *database)
 {
 	change_catalogs(psprintf("SELECT pg_terminate_backend(pid, 1000) FROM pg_stat_activity"
 							 " WHERE application_name = '" READER "' AND datid = %u",
@@ -165,7 +165,7 @@ bool
 kluster_yield_to_applications(Node *statement)
 {
 	if (IsA(statement, DropdbStmt))
-		end_readers_of(castNode(DropdbStmt, statement)->dbname);
+		kluster_end_readers_of(castNode(DropdbStmt, statement)->dbname);
 	if (!IsA(statement, LockStmt) || !kluster_reads_definitions())
 		return false;
 	/* A snapshot counts only if no DDL has committed meanwhile, so pg_dump needs no locks. It must lose every deadlock. */

@@ -42,4 +42,7 @@ extern bool kluster_yield_to_applications(Node *statement);
 /* Records a statement that an administrator runs with kluster.local_ddl. */
 extern void kluster_note_local_ddl(Node *statement);
 
+/* Ends the sessions that read the definitions of this database. */
+extern void kluster_end_readers_of(const char *database);
+
 #endif

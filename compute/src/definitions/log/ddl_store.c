@@ -457,7 +457,8 @@ source_with_settings(const KlusterLogEntry *entry)
 static char *
 append_text(uint64 token, uint64 seen, const KlusterLogEntry *entry)
 {
-	char *database = kluster_literal(get_database_name(MyDatabaseId));
+	char *database =
+		kluster_literal(entry->database != NULL ? entry->database : get_database_name(MyDatabaseId));
 	uint32 node = kluster_topology()->comp_id;
 
 	return psprintf(

@@ -5,6 +5,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "commands/dbcommands.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
 #include "utils/guc.h"
@@ -17,6 +18,7 @@
 #include "base/fault.h"
 #include "base/quote.h"
 #include "base/wakeup.h"
+#include "base/worker.h"
 #include "cluster/locks/table_locks.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_leftover.h"
@@ -73,13 +75,14 @@ static struct
 	bool has_user_locks;
 	bool is_exclusive; /* ... until its end, as earlier versions expect */
 	int marks;
-	List *steps;	  /* of KlusterStep */
-	List *entries;	  /* of Entry */
-	List *restarts;	  /* of Restart */
-	List *blocked;	  /* shards with intents that could not be ended */
-	Appending append; /* data for the log, set before the commit */
-	uint64 appended;  /* id of the last entry sent to the log; 0: not yet */
-	bool open;		  /* ... and not committed yet */
+	List *steps;		/* of KlusterStep */
+	List *entries;		/* of Entry */
+	List *restarts;		/* of Restart */
+	List *blocked;		/* shards with intents that could not be ended */
+	Appending append;	/* data for the log, set before the commit */
+	uint64 appended;	/* id of the last entry sent to the log; 0: not yet */
+	bool open;			/* ... and not committed yet */
+	bool needs_applier; /* an entry names its database */
 	bool is_committed;
 	bool is_clean; /* at its end: the shards have the definitions of this node */
 } work;
@@ -473,6 +476,8 @@ kluster_work_log(const KlusterLogEntry *entry)
 	copy->entry.source = kept(entry->source);
 	copy->entry.settings = kept(entry->settings);
 	copy->entry.shard = entry->shard;
+	copy->entry.database = kept(entry->database);
+	work.needs_applier |= entry->database != NULL;
 	copy->entry.user = kept(GetUserNameFromId(GetSessionUserId(), false));
 	copy->entry.role = kept(GetUserNameFromId(GetUserId(), false));
 	copy->entry.search_path =
@@ -657,7 +662,10 @@ append_to_log(void)
 	kluster_fault("ddl_before_log");
 	if (!work.is_exclusive)
 		take_turn();
-	kluster_lock_applying();
+	kluster_lock_applying(MyDatabaseId);
+	/* Its first entry is for this database, and must wait for the commit here. */
+	if (work.needs_applier)
+		kluster_lock_applying(get_database_oid(KLUSTER_HOME_DATABASE, false));
 	kluster_work_find_unseen(list_length(work.entries));
 	kluster_insist(attempt_append, &work.append);
 	kluster_store_applied(work.appended);
@@ -769,7 +777,8 @@ end_committed(void)
 		return;
 	}
 	work.is_committed = true;
-	kluster_ddl_note_applied(work.appended);
+	if (!work.needs_applier)
+		kluster_ddl_note_applied(work.appended);
 	kluster_wake_peers();
 	if (!work.is_exclusive)
 		give_right_back();
@@ -780,6 +789,8 @@ static void
 end_late(void)
 {
 	finish_steps(true);
+	if (work.needs_applier && !kluster_ddl_await(work.appended, kluster_ddl_lock_timeout * 1000))
+		ereport(WARNING, (errmsg("the DDL is committed, but this compute node has not completed it yet")));
 	kluster_await_others(work.appended);
 }
 

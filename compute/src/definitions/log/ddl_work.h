@@ -145,6 +145,8 @@ typedef struct KlusterLogEntry
 	const char *settings;	 /* JSON object of settings that matter for it; NULL: none */
 	uint32 shard;			 /* where the tables are that it creates; 0: none, or all */
 
+	/* NULL: the current one. Otherwise this node applies the entries too, like those of another node. */
+	const char *database;
 	/* Set by kluster_work_log(), because the transaction may change them before its commit. */
 	const char *user; /* of the session */
 	const char *role;

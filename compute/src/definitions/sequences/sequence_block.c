@@ -265,6 +265,14 @@ review_holds(List *recalled, int64 asked_at)
 	return list_truncate(ended, MOST_RETURNS);
 }
 
+void
+kluster_close_block_in(Oid database, Oid relid)
+{
+	(void) lock_in(database, relid, true);
+	(void) close_block(database, relid, false);
+	unlock_in(database, relid);
+}
+
 bool
 kluster_holds_values(void)
 {

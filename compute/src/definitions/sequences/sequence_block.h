@@ -41,6 +41,9 @@ extern bool kluster_find_block(const KlusterSequence *sequence, KlusterBlock *bl
  */
 extern KlusterBlock kluster_close_block(Oid relid, bool goes_on);
 
+/* The same for a sequence of any database, which this function locks. */
+extern void kluster_close_block_in(Oid database, Oid relid);
+
 /* If there is no space, another sequence loses its block. */
 extern void kluster_keep_block(const KlusterBlock *block);
 

@@ -1,131 +1,54 @@
 /*
- * ddl_database.c: the template, the locale and the language of a new database.
+ * ddl_database.c: CREATE DATABASE (see ddl_database.h).
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
-#include "access/table.h"
 #include "access/xact.h"
-#include "catalog/indexing.h"
 #include "catalog/pg_database.h"
 #include "catalog/pg_db_role_setting.h"
 #include "commands/dbcommands.h"
 #include "commands/defrem.h"
 #include "executor/spi.h"
+#include "nodes/makefuncs.h"
 #include "parser/parser.h"
+#include "storage/lmgr.h"
+#include "storage/procarray.h"
 #include "utils/builtins.h"
-#include "utils/rel.h"
-#include "utils/syscache.h"
 
 #include "base/elevation.h"
+#include "base/worker.h"
+#include "definitions/databases/database_copy.h"
+#include "definitions/databases/database_locale.h"
+#include "definitions/log/ddl_decision.h"
+#include "definitions/log/ddl_store.h"
 #include "definitions/statements/ddl_database.h"
+#include "definitions/statements/ddl_matview.h"
 
 #define TEMPLATE "template1"
 #define TEXT_SEARCH "default_text_search_config"
 #define ENGLISH "pg_catalog.english"
 
-static HeapTuple
-database_row(const char *name)
-{
-	HeapTuple row = SearchSysCacheCopy1(DATABASEOID, ObjectIdGetDatum(get_database_oid(name, false)));
+/* The decision in both entries of a copy. */
+#define COPY "copy of a database"
 
-	if (!HeapTupleIsValid(row))
-		elog(ERROR, "database \"%s\" is not in the catalogs", name);
-	return row;
-}
-
-/* `column`: the collation or the ctype of a database. */
-static const char *
-allowed_locale(const char *wanted, AttrNumber column)
-{
-	bool is_null;
-	char *usual = TextDatumGetCString(SysCacheGetAttr(DATABASEOID, database_row(TEMPLATE), column, &is_null));
-
-	if (strcmp(wanted, "C") == 0 || strcmp(wanted, "POSIX") == 0)
-		return "C";
-	if (strcmp(wanted, usual) != 0)
-		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("a database of the cluster cannot have the locale \"%s\"", wanted),
-						errdetail("Databases of the cluster have the locale \"%s\" or \"C\".", usual),
-						errhint("Leave LOCALE, LC_COLLATE and LC_CTYPE out.")));
-	return usual;
-}
-
-/* Tools name template0 because PostgreSQL demands it for a locale of one's own. */
-static void
-adapt_template(DefElem *option, const char *name)
-{
-	if (strcmp(name, TEMPLATE) != 0 && strcmp(name, "template0") != 0)
-		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("a database of the cluster cannot be a copy of database \"%s\"", name),
-						errhint("Leave TEMPLATE out.")));
-	option->arg = (Node *) makeString(pstrdup(TEMPLATE));
-}
-
-KlusterLocale
-kluster_adapt_database(CreatedbStmt *statement)
-{
-	KlusterLocale locale = {NULL, NULL};
-	ListCell *cell;
-
-	foreach(cell, statement->options)
-	{
-		DefElem *option = lfirst_node(DefElem, cell);
-		const char *value = option->arg == NULL ? NULL : defGetString(option);
-		bool is_both = strcmp(option->defname, "locale") == 0;
-		bool is_collate = strcmp(option->defname, "lc_collate") == 0;
-		bool is_ctype = strcmp(option->defname, "lc_ctype") == 0;
-
-		if (value == NULL)
-			continue;
-		if (strcmp(option->defname, "template") == 0)
-			adapt_template(option, value);
-		if (is_collate || (is_both && locale.collate == NULL))
-			locale.collate = allowed_locale(value, Anum_pg_database_datcollate);
-		if (is_ctype || (is_both && locale.ctype == NULL))
-			locale.ctype = allowed_locale(value, Anum_pg_database_datctype);
-		/* The same as DEFAULT. */
-		if (is_both || is_collate || is_ctype)
-			option->arg = NULL;
-	}
-	return locale;
-}
-
-void
-kluster_set_locale(const char *database, const KlusterLocale *locale)
-{
-	Datum values[Natts_pg_database] = {0};
-	bool nulls[Natts_pg_database] = {false};
-	bool replaces[Natts_pg_database] = {false};
-	Relation catalog;
-	HeapTuple row;
-
-	if (locale->collate == NULL && locale->ctype == NULL)
-		return;
-	if (locale->collate != NULL)
-		values[Anum_pg_database_datcollate - 1] = CStringGetTextDatum(locale->collate);
-	if (locale->ctype != NULL)
-		values[Anum_pg_database_datctype - 1] = CStringGetTextDatum(locale->ctype);
-	replaces[Anum_pg_database_datcollate - 1] = locale->collate != NULL;
-	replaces[Anum_pg_database_datctype - 1] = locale->ctype != NULL;
-	CommandCounterIncrement();
-	catalog = table_open(DatabaseRelationId, RowExclusiveLock);
-	row = heap_modify_tuple(database_row(database), RelationGetDescr(catalog), values, nulls, replaces);
-	CatalogTupleUpdate(catalog, &row->t_self, row);
-	table_close(catalog, NoLock);
-}
-
-/* Has an operator chosen another language for the whole server? */
+/* Has an operator chosen another language for the whole server, or is the template a database of an earlier version? */
 static bool
-has_other_language(void)
+has_other_language(const char *template)
 {
 	KlusterElevation elevation = kluster_elevate();
 	bool found;
 
 	SPI_connect();
-	if (SPI_execute("SELECT FROM pg_file_settings WHERE applied AND name = '" TEXT_SEARCH "'"
-					" AND setting NOT IN ('english', '" ENGLISH "')",
-					false, 1) != SPI_OK_SELECT)
+	if (SPI_execute(
+			psprintf(
+				"SELECT FROM pg_file_settings WHERE applied AND name = '" TEXT_SEARCH "'"
+				" AND setting NOT IN ('english', '" ENGLISH "')"
+				" UNION ALL SELECT FROM pg_database WHERE oid = %u AND datname <> '" TEMPLATE
+				"' AND NOT EXISTS"
+				" (SELECT FROM pg_db_role_setting WHERE setdatabase = oid AND setconfig::text ~ '" TEXT_SEARCH
+				"')",
+				get_database_oid(template, false)),
+			false, 1) != SPI_OK_SELECT)
 		elog(ERROR, "cannot read the configuration files");
 	found = SPI_processed > 0;
 	SPI_finish();
@@ -142,17 +65,133 @@ kluster_set_text_search(const AlterDatabaseSetStmt *statement)
 	return true;
 }
 
-char *
-kluster_search_in_english(const char *database, const char *creation)
+/* Returns the text for the log. */
+static char *
+search_in_english(const char *database, const char *template, const char *creation)
 {
 	char *change =
 		psprintf("ALTER DATABASE %s SET " TEXT_SEARCH " = '" ENGLISH "'", quote_identifier(database));
 
-	if (has_other_language())
+	if (has_other_language(template))
 		return pstrdup(creation);
 	CommandCounterIncrement();
 	(void) kluster_set_text_search(
 		castNode(AlterDatabaseSetStmt, linitial_node(RawStmt, raw_parser(change, RAW_PARSE_DEFAULT))->stmt));
 	/* The first statement may end with a comment. */
 	return psprintf("%s\n; %s", creation, change);
+}
+
+static void
+set_option(CreatedbStmt *statement, const char *name, const char *value)
+{
+	Node *argument = (Node *) makeString(pstrdup(value));
+	ListCell *cell;
+
+	foreach(cell, statement->options)
+		if (strcmp(lfirst_node(DefElem, cell)->defname, name) == 0)
+		{
+			lfirst_node(DefElem, cell)->arg = argument;
+			return;
+		}
+	statement->options = lappend(statement->options, makeDefElem(pstrdup(name), argument, -1));
+}
+
+static const char *
+template_of(const CreatedbStmt *statement)
+{
+	DefElem *option = kluster_given_option(statement->options, "template");
+
+	return option == NULL || strcmp(defGetString(option), "template0") == 0 ? TEMPLATE : defGetString(option);
+}
+
+/* The entry is committed, so neither a session nor another version of a collation may stop it. */
+static void
+clear_template(CreatedbStmt *statement, const char *template)
+{
+	KlusterElevation elevation = kluster_elevate();
+	const char *version = kluster_database_text(template, "datcollversion");
+
+	LockSharedObject(DatabaseRelationId, get_database_oid(template, false), 0, ShareLock);
+	TerminateOtherDBBackends(get_database_oid(template, false));
+	kluster_end_elevation(&elevation);
+	if (version != NULL)
+		set_option(statement, "collation_version", version);
+}
+
+/* template1 has nothing outside of PostgreSQL, unless users have run DDL in it. */
+static void
+copy_if_needed(const char *template, const char *database)
+{
+	bool is_usual = strcmp(template, TEMPLATE) == 0;
+	KlusterSurvey survey;
+	uint64 seen;
+
+	if (is_usual && kluster_store_entries(0, PG_INT64_MAX, TEMPLATE, 1) == NIL)
+		return;
+	survey = kluster_read_template(template, database, &seen);
+	if (is_usual && survey.tables == NIL && survey.sequences == NIL)
+		return;
+	kluster_copy_template(&survey, seen, template, database);
+	kluster_decide(COPY);
+}
+
+/* The first entry cannot be for the current database, which may be the template. */
+static void
+log_copy(KlusterLogEntry *entry, const char *database, bool allows_connections)
+{
+	entry->settings = kluster_with_decisions(entry->settings);
+	entry->names = (KlusterNames){NIL};
+	entry->database = KLUSTER_HOME_DATABASE;
+	kluster_work_log(entry);
+	entry->database = database;
+	entry->operation = "alter";
+	entry->source = psprintf("ALTER DATABASE %s%s", quote_identifier(database),
+							 allows_connections ? " ALLOW_CONNECTIONS true" : "");
+	kluster_work_log(entry);
+	entry->source = NULL;
+}
+
+void
+kluster_create_database(const KlusterCall *call, CreatedbStmt *statement, KlusterLogEntry *entry)
+{
+	const char *template = template_of(statement);
+	DefElem *connections = kluster_given_option(statement->options, "allow_connections");
+	bool allows_connections = connections == NULL || defGetBoolean(connections);
+	const KlusterLocale *locale = NULL;
+
+	set_option(statement, "template", template);
+	if (kluster_was_permitted(call))
+		clear_template(statement, template);
+	else
+		copy_if_needed(template, statement->dbname);
+	if (kluster_is_decided(COPY))
+		set_option(statement, "allow_connections", "false");
+	else
+		locale = kluster_take_locale(statement, template);
+	if (locale != NULL && !kluster_was_permitted(call))
+		kluster_demand_locale(locale);
+	kluster_pass_on(call);
+	if (locale != NULL)
+		kluster_set_locale(statement->dbname, locale);
+	if (entry->source == NULL)
+		return;
+	entry->source = search_in_english(statement->dbname, template, entry->source);
+	if (kluster_is_decided(COPY))
+		log_copy(entry, statement->dbname, allows_connections);
+}
+
+void
+kluster_alter_database(const KlusterCall *call)
+{
+	KlusterElevation elevation;
+	ListCell *cell;
+
+	/* First, while the role has its lent rights. */
+	kluster_pass_on(call);
+	if (!kluster_was_permitted(call) || !kluster_is_decided(COPY))
+		return;
+	elevation = kluster_elevate();
+	foreach(cell, kluster_adopt_copy())
+		kluster_fill_if_missed(lfirst_oid(cell), kluster_execute_part);
+	kluster_end_elevation(&elevation);
 }

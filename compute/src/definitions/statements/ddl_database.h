@@ -1,9 +1,7 @@
 /*
  * ddl_database.h: the template, the locale and the language of a new database.
  *
- * Every database is a copy of template1, which is template0 with this extension. PostgreSQL gives another locale only
- * to copies of template0, because the indexes of a template could have another order. C and POSIX have the order of the
- * template's C.UTF-8, so they are set after the copy.
+ * The copy of a user's database has two entries in the log. The first creates it closed. The second runs in it, and opens it.
  *
  * Databases of earlier versions search text with the configuration `simple`, and have stored the results. So the default of the
  * server cannot change. English, which initdb would choose, is a setting of each new database instead. It is a statement in the
@@ -16,21 +14,13 @@
 
 #include "nodes/parsenodes.h"
 
-/* NULL: that of the template. */
-typedef struct KlusterLocale
-{
-	const char *collate;
-	const char *ctype;
-} KlusterLocale;
+#include "definitions/log/ddl_work.h"
+#include "definitions/statements/ddl_call.h"
 
-/* Checks the statement, and changes it to a plain copy of template1. Returns the locale that it has asked for. */
-extern KlusterLocale kluster_adapt_database(CreatedbStmt *statement);
+extern void kluster_create_database(const KlusterCall *call, CreatedbStmt *statement, KlusterLogEntry *entry);
 
-/* For a database that this transaction has created. */
-extern void kluster_set_locale(const char *database, const KlusterLocale *locale);
-
-/* For a database that this transaction has created with the statement `creation`. Returns the text for the log. */
-extern char *kluster_search_in_english(const char *database, const char *creation);
+/* ALTER DATABASE with options, which may be the second entry of a copy. */
+extern void kluster_alter_database(const KlusterCall *call);
 
 /*
  * Executes the statement if it sets the text search configuration; false for others. It checks no privileges, because the creator

@@ -25,6 +25,7 @@
 #include "constraints/whole_names.h"
 #include "definitions/alter/ddl_domain.h"
 #include "definitions/alter/ddl_row_type.h"
+#include "definitions/databases/database_locale.h"
 #include "definitions/distribution/dumped_index.h"
 #include "definitions/distribution/part_triggers.h"
 #include "definitions/distribution/partitions.h"
@@ -119,7 +120,7 @@ rename_object(const KlusterCall *call, RenameStmt *statement)
 			ERROR,
 			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED), errmsg("a database of the cluster cannot be renamed"),
 			 errhint(
-				 "The MySQL databases of its tables contain its name. Create another database, and copy the tables.")));
+				 "The MySQL databases of its tables contain its name. Copy it with CREATE DATABASE ... TEMPLATE, and drop it.")));
 	if (statement->renameType == OBJECT_SCHEMA)
 		track_schema(statement->subname);
 	if (statement->renameType == OBJECT_ATTRIBUTE && is_own(relid))
@@ -568,17 +569,6 @@ create_rule(const KlusterCall *call, const RuleStmt *statement)
 	pass_on_as_ordinary(call, relid, AccessExclusiveLock);
 }
 
-static void
-create_database(const KlusterCall *call, CreatedbStmt *statement, KlusterLogEntry *entry)
-{
-	KlusterLocale locale = kluster_adapt_database(statement);
-
-	kluster_pass_on(call);
-	kluster_set_locale(statement->dbname, &locale);
-	if (entry->source != NULL)
-		entry->source = kluster_search_in_english(statement->dbname, entry->source);
-}
-
 /*
  * Ends the sessions on this compute node, also those of other roles: the database was dropped in the cluster already, so they
  * cannot keep it.
@@ -786,7 +776,15 @@ kluster_define(const KlusterCall *call, KlusterLogEntry *entry)
 			kluster_sequence_altered(castNode(AlterSeqStmt, statement));
 			break;
 		case T_CreatedbStmt:
-			create_database(call, castNode(CreatedbStmt, statement), entry);
+			kluster_create_database(call, castNode(CreatedbStmt, statement), entry);
+			break;
+		case T_AlterDatabaseStmt:
+			kluster_alter_database(call);
+			break;
+		case T_DefineStmt:
+			kluster_pass_on(call);
+			if (entry->source != NULL && castNode(DefineStmt, statement)->kind == OBJECT_COLLATION)
+				kluster_demand_collation(castNode(DefineStmt, statement));
 			break;
 		case T_AlterDatabaseSetStmt:
 			if (!kluster_was_permitted(call) ||

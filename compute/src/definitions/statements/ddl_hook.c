@@ -421,6 +421,12 @@ kluster_process_utility(PlannedStmt *planned, const char *source, bool read_only
 		kluster_gate_definition(planned->utilityStmt);
 	if (kluster_defining.depth == 0 && !kluster_replaying() && kluster_fills_view(planned->utilityStmt))
 		kluster_without_events(kluster_provide_view_rows);
+	if (IsA(planned->utilityStmt, CreatedbStmt) && !kluster_was_permitted(&call))
+	{
+		PreventInTransactionBlock(context == PROCESS_UTILITY_TOPLEVEL, "CREATE DATABASE");
+		/* The current database may be the template. */
+		kluster_lock_from_home();
+	}
 	kluster_gather_for_drop(call.planned->utilityStmt);
 	call.has_own_events = fires_events(&call);
 	if (call.has_own_events)

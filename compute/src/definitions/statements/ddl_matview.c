@@ -91,7 +91,10 @@ fills(RefreshMatViewStmt *statement, KlusterExecute execute)
 	volatile bool done = false;
 
 	if (content != 0 && !kluster_has_view_content(content))
+	{
+		kluster_store_missed_content(view, content);
 		return true;
+	}
 	kluster_load_view_next(view, content);
 	PG_TRY();
 	{
@@ -103,6 +106,18 @@ fills(RefreshMatViewStmt *statement, KlusterExecute execute)
 	}
 	PG_END_TRY();
 	return done;
+}
+
+void
+kluster_fill_if_missed(Oid view, KlusterExecute execute)
+{
+	RangeVar *name = makeRangeVar(get_namespace_name(get_rel_namespace(view)), get_rel_name(view), -1);
+
+	if (kluster_missed_content(view) != kluster_view_content(view))
+		return;
+	kluster_store_missed_content(view, 0);
+	if (!fills(refresh(name, true), execute))
+		empty(name, execute);
 }
 
 static void

@@ -25,4 +25,7 @@ extern void kluster_index_at_once(Node *statement, bool is_top_level);
 /* For the others: executes the statement if it is of this kind, and returns true then. */
 extern bool kluster_apply_to_materialized_view(Node *statement, KlusterExecute execute);
 
+/* For a view with a content in the copy of a database: the copy has the stored rows, even if the template has lost them since. */
+extern void kluster_fill_if_missed(Oid view, KlusterExecute execute);
+
 #endif

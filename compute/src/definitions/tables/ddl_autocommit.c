@@ -37,8 +37,12 @@ refuse(const char *table, const char *reason, const char *hint)
 static void
 refuse_within_change(const char *table)
 {
-	if (kluster_is_changing_rows())
+	/* Without an undo, a later error would leave a part of that statement. */
+	if (kluster_autocommit_before_ddl && kluster_is_changing_rows())
 		refuse(table, "A function does this for a statement that changes rows itself.", ALONE);
+	if (kluster_changes_need_branches())
+		refuse(table, "A function does this for a statement that is still reading and changing rows.",
+			   "Use an AFTER trigger, or complete the definition of a new table before you fill it.");
 }
 
 /* A trigger would find tables that are changed in the catalogs, but not yet on their shards. `relid`: InvalidOid for all. */

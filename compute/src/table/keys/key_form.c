@@ -121,6 +121,16 @@ has_order_of_shard(Relation index, int position)
 		   kluster_has_order(&type, index->rd_indcollation[position]);
 }
 
+/* A sort key has no order for a language of the C library either, so it would only cost. */
+static bool
+is_unordered_text(Relation index, int position)
+{
+	Oid family = index->rd_opfamily[position];
+
+	return (family == TEXT_BTREE_FAM_OID || family == BPCHAR_BTREE_FAM_OID) &&
+		   !kluster_has_ordered_part(kluster_index_definition(index), position);
+}
+
 /* Would an index of MySQL on the complete columns serve every query? */
 static bool
 suits_shard(Relation index)
@@ -129,7 +139,7 @@ suits_shard(Relation index)
 		!has_exact_parts(index))
 		return false;
 	for (int i = 0; i < index->rd_index->indnkeyatts; i++)
-		if (!has_order_of_shard(index, i))
+		if (!has_order_of_shard(index, i) && !is_unordered_text(index, i))
 			return false;
 	return true;
 }

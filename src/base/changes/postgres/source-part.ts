@@ -3,6 +3,7 @@ import { kindOf } from '../rows/column-text.ts';
 import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { quoteText as quoteMysqlText } from '../../engines/mysql/session/quote.ts';
 import { quoteIdentifier, quoteText } from '../../engines/postgres/quote.ts';
+import { textArray } from '../../engines/postgres/text-array.ts';
 import type { Overflow, TablePart } from '../../engines/postgres/table-shape.ts';
 import { textOf, textOrNull, type SqlSession } from '../../engines/sql.ts';
 import { bytesOfRows } from '../pipeline/batch-size.ts';
@@ -76,8 +77,8 @@ export class SourcePart {
   }
 
   /**
-   * Defines the shard's table for this session only: with the hidden column, and without collations that
-   * shards cannot use for sorting.
+   * Defines the shard's table for this session only: with the hidden column, and with the collation in which
+   * shards sort, whatever the locale of the database is.
    */
   static async open(
     session: SqlSession,
@@ -94,6 +95,7 @@ export class SourcePart {
         `${database}.${name} no longer has the column ${column}`,
       );
     };
+    const collatable = await collatableTypes(session, table);
     const { isNumbered } = table;
     const rowColumn = part.rowColumn ?? '';
     const columns = table.from.columns.map((column) => {
@@ -104,7 +106,8 @@ export class SourcePart {
           ? ''
           : `, overflow '${String(overflow.length)}', overflow_column ${quoteText(overflow.name)}`;
       const options = `OPTIONS (key '${String(isKey)}'${long})${isKey ? ' NOT NULL' : ''}`;
-      return `${quoteIdentifier(column.name)} ${column.type} ${options}`;
+      const collation = collatable.has(column.type) ? ' COLLATE pg_catalog."C"' : '';
+      return `${quoteIdentifier(column.name)} ${column.type} ${options}${collation}`;
     });
     if (isNumbered) {
       const options = `OPTIONS (remote_column ${quoteText(rowColumn)}, key 'true') NOT NULL`;
@@ -192,4 +195,12 @@ export async function placesOf(
     [at, select],
   );
   return new Map(rows.map((row) => [textOf(row, 'name'), Number(textOf(row, 'place')) - 1]));
+}
+
+async function collatableTypes(session: SqlSession, { from }: CopiedTable): Promise<ReadonlySet<string>> {
+  const rows = await session.rows(
+    'SELECT name FROM unnest($1::text[]) AS name JOIN pg_type ON oid = to_regtype(name) WHERE typcollation <> 0',
+    [textArray(from.columns.map(({ type }) => type))],
+  );
+  return new Set(rows.map((row) => textOf(row, 'name')));
 }

@@ -235,6 +235,11 @@ export const parameterTitles: Readonly<Record<string, ParameterTitle>> = {
   ],
   distribute: ['Tables to distribute', '要分布的表', '每项为 表=列，或 表=列+列。'],
   mirror: ['Tables to mirror', '要镜像的表', '这些表的行会存放到每个分片。'],
+  locale: [
+    'Locale',
+    '区域设置',
+    '新数据库的区域设置：C 库中的名称，或 icu: 加 ICU 中的名称。默认与源库相同。',
+  ],
   leave_out: ['Objects to leave out', '不导入的对象', '使用检查结果中的名称。'],
   master_info: ['Primary cluster', '主集群', '形如 {meta_db, cluster_id}。'],
   slave_info: ['Standby cluster', '备集群', '形如 {meta_db, cluster_id}。'],

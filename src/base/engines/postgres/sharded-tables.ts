@@ -67,7 +67,7 @@ export async function readShardedTables(
   const databases = await withPostgres(address, signal, (session) =>
     session.rows(
       `SELECT datname::text FROM pg_database
-        WHERE datallowconn AND NOT datistemplate AND ($1::text IS NULL OR datname = $1) ORDER BY datname`,
+        WHERE datallowconn AND datname <> 'template1' AND ($1::text IS NULL OR datname = $1) ORDER BY datname`,
       [only ?? null],
     ),
   );

@@ -41,7 +41,7 @@ export async function readTableDefinition(
   signal: AbortSignal,
 ): Promise<TableDefinitionJson | undefined> {
   const databases = await withPostgres(address, signal, (session) =>
-    session.rows('SELECT FROM pg_database WHERE datname = $1 AND datallowconn AND NOT datistemplate', [
+    session.rows("SELECT FROM pg_database WHERE datname = $1 AND datallowconn AND datname <> 'template1'", [
       database,
     ]),
   );

@@ -21,6 +21,8 @@ export const ImportChoices = Type.Object({
   mirror: Type.Array(Type.String()),
   /** Objects that stay behind, as findings name them. */
   leaveOut: Type.Array(Type.String()),
+  /** Instead of that of the source: a name of the C library, or `icu:` and one of ICU. */
+  locale: Type.Optional(Type.String()),
 });
 export type ImportChoices = Static<typeof ImportChoices>;
 

@@ -145,6 +145,8 @@ export const ImportPlan = Type.Object({
   newRoles: Names,
   /** Whether the import creates the database of the cluster. */
   isNewDatabase: Type.Boolean(),
+  /** The options of CREATE DATABASE for its locale. The plans of earlier versions have none. */
+  localeOptions: Type.Optional(Type.String()),
   /** Statements for the cluster that must wait until no more changes of the source arrive. */
   lastStatements: Names,
   /** Statements that come after these, and may fail. */

@@ -64,6 +64,15 @@ export const checkParas = Type.Object({
   ),
   mirror: nameList('Tables whose rows go to every shard.', 'countries'),
   leave_out: nameList('Objects that stay behind, as the check names them.', 'table public.cache'),
+  locale: Type.Optional(
+    text({
+      description:
+        'The locale of a new database: one of the C library, or `icu:` and one of ICU. Default: that of the source.',
+      codes,
+      maxLength: 200,
+      example: 'icu:en-US',
+    }),
+  ),
 });
 export type CheckParas = Static<typeof checkParas>;
 
@@ -153,6 +162,7 @@ export function choicesOf({
   distribute = [],
   mirror = [],
   leave_out: leaveOut = [],
+  locale,
 }: CheckParas): ImportChoices {
   const keys = distribute.map((item) => {
     const [table = '', key = '', ...more] = splitOutsideQuotes(item, '=').map((part) => part.trim());
@@ -160,5 +170,7 @@ export function choicesOf({
     if (table !== '' && by.length > 0 && !by.includes('') && more.length === 0) return { table, by };
     throw parasError('distribute', item, 'must be table=column, or table=column+column', code);
   });
-  return { distribute: keys, mirror, leaveOut: rejoined(leaveOut) };
+  if (locale !== undefined && !/^(?:icu:)?[\w.@=;-]+$/u.test(locale))
+    throw parasError('locale', locale, 'must be a name such as en_US.UTF-8 or icu:en-US', code);
+  return { distribute: keys, mirror, leaveOut: rejoined(leaveOut), ...(locale !== undefined && { locale }) };
 }

@@ -5,6 +5,9 @@ require 'stringio'
 require 'tmpdir'
 require 'yaml'
 
+# The line of the manual (docs/sql/definitions.md). With it, schema.rb must equal the one from PostgreSQL.
+ActiveRecord::SchemaDumper.prepend(Module.new { def dump(out) = out << super(StringIO.new).string.gsub(/^ *(enable_extension|create_schema) "(\w+\.)?kluster"\n/, "") })
+
 USERS = 4
 ROUNDS = 25
 ADDRESSES = ENV.fetch('DATABASES').split
@@ -100,5 +103,9 @@ report('with the fixtures again')
 Forum.first.destroy!
 report('without the forum')
 schema = ActiveRecord::SchemaDumper.dump(ActiveRecord::Base.connection, StringIO.new).string
-# A compute node also lists its own extension.
-schema.each_line.grep_v(/^\s*(#|$)|enable_extension "kluster"/) { |line| puts "result #{line}" }
+schema.each_line.grep_v(/^\s*(#|$)/) { |line| puts "result #{line}" }
+Dir.mktmpdir do |directory|
+  File.write("#{directory}/schema.rb", schema)
+  load "#{directory}/schema.rb"
+end
+report('after loading schema.rb')

@@ -1,3 +1,4 @@
+import { selectLocale } from '../database-locale.ts';
 import { quoteText } from '../quote.ts';
 
 /**
@@ -51,7 +52,7 @@ interface Catalog {
 export const publicSchema = '2200';
 
 const isHome = "current_database() = 'postgres'";
-const needs = `ARRAY(SELECT DISTINCT ${named('refclassid', 'refobjid')} FROM pg_depend WHERE (classid, objid) = (o.tableoid, o.oid) ORDER BY 1)`;
+const needs = `ARRAY(SELECT DISTINCT ${named('refclassid', 'refobjid')} COLLATE "C" FROM pg_depend WHERE (classid, objid) = (o.tableoid, o.oid) ORDER BY 1)`;
 
 const catalogs: Readonly<Record<string, Catalog>> = {
   pg_namespace: { where: "nspname !~ '^pg_'", rights: ['nspacl', "'n'", 'nspowner'] },
@@ -100,7 +101,7 @@ const catalogs: Readonly<Record<string, Catalog>> = {
   pg_trigger: { where: 'NOT tgisinternal', common: 'tgenabled', detail: 'pg_get_triggerdef(oid)' },
   pg_rewrite: { common: 'ev_enabled', detail: "CASE WHEN ev_type <> '1' THEN pg_get_ruledef(oid) END" },
   pg_policy: {
-    common: `polcmd, polpermissive, ARRAY(SELECT DISTINCT unnest(polroles)::regrole::text ORDER BY 1)`,
+    common: `polcmd, polpermissive, ARRAY(SELECT DISTINCT unnest(polroles)::regrole::text COLLATE "C" ORDER BY 1)`,
     detail: 'pg_get_expr(polqual, polrelid), pg_get_expr(polwithcheck, polrelid)',
   },
   pg_statistic_ext: {
@@ -139,10 +140,11 @@ const catalogs: Readonly<Record<string, Catalog>> = {
   pg_foreign_data_wrapper: { common: sorted('fdwoptions'), rights: ['fdwacl', "'F'", 'fdwowner'] },
   pg_foreign_server: { common: sorted('srvoptions'), rights: ['srvacl', "'S'", 'srvowner'] },
   pg_user_mapping: { common: `md5(${sorted('umoptions')}::text)` },
-  pg_default_acl: { detail: sorted('defaclacl::text[]') },
+  pg_default_acl: { detail: sorted('defaclacl::text[] COLLATE "C"') },
   pg_database: {
     where: isHome,
-    common: 'datcollate, datctype, datistemplate, datallowconn, datconnlimit',
+    common: `datcollate, datctype, datistemplate, datallowconn, datconnlimit,
+             (SELECT provider || ' ' || name || concat(' ' || rules) FROM (${selectLocale('o')}) AS locale)`,
     rights: ['datacl', "'d'", 'datdba'],
   },
 };
@@ -187,7 +189,7 @@ export const leftOut = `left_out (class, id) AS (
 /** MAINTAIN exists since PostgreSQL 17. */
 const privileges = (object: string, from: string): string => `
   SELECT format('privileges of %s on %s', coalesce(rolname, 'PUBLIC'), ${object}), rolname,
-         string_agg(concat(privilege_type, is_grantable, grantor::regrole), ',' ORDER BY privilege_type, grantor::regrole::text), '', ''
+         string_agg(concat(privilege_type, is_grantable, grantor::regrole), ',' ORDER BY privilege_type COLLATE "C", grantor::regrole::text COLLATE "C"), '', ''
     FROM ${from} LEFT JOIN pg_authid ON pg_authid.oid = grantee WHERE privilege_type <> 'MAINTAIN' GROUP BY 1, 2`;
 
 /**
@@ -205,7 +207,7 @@ export const selectLines = (queries: string, isChosen: Choice, more: string): st
   objects AS (SELECT type || ' ' || identity AS name, found.* FROM found, pg_identify_object(class, id, 0)),
   lines (name, role, common, detail, own) AS (
     SELECT name, NULL::name, concat_ws(' ', common,
-             ARRAY(SELECT DISTINCT refobjid::regoperator::text FROM pg_depend
+             ARRAY(SELECT DISTINCT refobjid::regoperator::text COLLATE "C" FROM pg_depend
                     WHERE (classid, objid, refclassid) = (class, id, ${regclass('pg_operator')}) ORDER BY 1),
              (SELECT refobjid::regrole FROM pg_shdepend WHERE (classid, objid, deptype) = (class, id, 'o')
                  AND dbid IN (0, (SELECT oid FROM pg_database WHERE datname = current_database())) LIMIT 1),

@@ -1,3 +1,4 @@
+import { selectLocale } from '../database-locale.ts';
 import { quoteText } from '../quote.ts';
 import { ownRoles } from './description.ts';
 
@@ -52,8 +53,9 @@ export const firstQueries = (application: string): readonly string[] => [
     WHERE EXISTS (SELECT FROM aclexplode(paracl) WHERE grantor <> 10)`,
 
   // Before template1 gets any object.
-  `SELECT format('CREATE DATABASE %I LC_COLLATE %L LC_CTYPE %L', datname, datcollate, datctype) AS source
-     FROM pg_database WHERE oid >= 16384 ORDER BY oid`,
+  `SELECT format('CREATE DATABASE %I LC_COLLATE %L LC_CTYPE %L', datname, datcollate, datctype)
+          || concat(format(' LOCALE_PROVIDER %1$s %1$s_locale ', provider) || quote_literal(name), ' ICU_RULES ' || quote_literal(rules)) AS source
+     FROM pg_database, LATERAL (${selectLocale('pg_database')}) AS locale WHERE oid >= 16384 ORDER BY oid`,
   `SELECT format('ALTER DATABASE %1$I OWNER TO %2$s; ALTER DATABASE %1$I CONNECTION LIMIT %3$s IS_TEMPLATE %4$s',
                  datname, datdba::regrole, datconnlimit, datistemplate::text) AS source
      FROM pg_database WHERE datallowconn`,

@@ -1,3 +1,4 @@
+import { localeOptions } from '../../../../../base/engines/postgres/database-locale.ts';
 import type { SqlSession } from '../../../../../base/engines/sql.ts';
 import { reportOf } from '../../../core/check-report.ts';
 import type { Definition } from '../../../core/definitions.ts';
@@ -21,10 +22,10 @@ import { readSteadily, settingDefinitions } from '../definitions/read-source.ts'
 import { withSource } from '../source-connection.ts';
 import { generatedFindings } from './generated-values.ts';
 import { keyFindings, virtualFindings } from './key-findings.ts';
+import { chooseLocale } from './locale.ts';
 import { catalogOptions, plannedDefinitions, plannedRelations, readAll, type Read } from './reading.ts';
 import { roleFindings } from './role-findings.ts';
 import {
-  ordersByBytes,
   readServer,
   replicationFindings,
   rightFindings,
@@ -73,19 +74,14 @@ function extensionFindings({ extensions }: Read, target: TargetState): readonly 
 async function checkValues(
   source: SqlSession,
   tables: readonly PlannedTable[],
-  server: Server,
+  server: Server & { readonly newOrder: string | null },
   target: TargetState,
 ) {
-  const [usual] = await source.rows(
-    "SELECT FROM pg_collation WHERE collname = 'C.utf8' AND collencoding = pg_char_to_encoding($1)",
-    [server.encoding],
-  );
-  const byteCollation = usual === undefined ? 'C' : 'C.utf8';
   const limits = {
     packetBytes: target.packetBytes,
     targetVersion: target.version,
     hasUncheckedText: server.encoding !== 'UTF8',
-    byteCollation: ordersByBytes(server) ? null : byteCollation,
+    newOrder: server.newOrder,
   };
   const findings: Finding[] = [];
   for (const table of tables) findings.push(...(await valueFindings(source, table, limits)));
@@ -135,8 +131,14 @@ async function check(request: CheckRequest, source: SqlSession): Promise<CheckRe
   );
   const { relations, definitions, left, newRoles, ...arranged } = arrange(request, read, target);
   const rights = await rightFindings(source, relations, server.role);
+  const { locale, newOrder, keepsLetters, ...chosen } = await chooseLocale(
+    source,
+    target,
+    request.choices.locale,
+  );
   const findings = [
     ...settingFindings(server),
+    ...chosen.findings,
     ...(await replicationFindings(request.source, server, request.signal)),
     ...rights.findings,
     ...target.findings,
@@ -151,12 +153,12 @@ async function check(request: CheckRequest, source: SqlSession): Promise<CheckRe
   const readable = relations.tables.filter(({ oid }) => !rights.closed.has(oid));
   // The planner reads the bodies of functions in indexes, which may name others without their schema.
   await source.rows("SELECT set_config('search_path', $1, false)", [`pg_catalog, ${relations.searchPath}`]);
-  findings.push(...(await checkValues(source, readable, server, target)));
+  findings.push(...(await checkValues(source, readable, { ...server, newOrder }, target)));
   const isStorable = !findings.some(({ topic }) => topic === 'value');
-  const trial = await tryDefinitions(request, definitions, relations.searchPath, (cluster) =>
+  const trial = await tryDefinitions({ ...request, locale }, definitions, relations.searchPath, (cluster) =>
     generatedFindings(
       { source, cluster },
-      { read, tables: isStorable ? readable : [], server, targetVersion: target.version },
+      { read, tables: isStorable ? readable : [], keepsLetters, targetVersion: target.version },
     ),
   );
   findings.push(...trial.findings);
@@ -172,6 +174,7 @@ async function check(request: CheckRequest, source: SqlSession): Promise<CheckRe
     omissions: omissionsOf(arranged.unplaced, { names: [...request.choices.leaveOut, ...trial.leftOut] }),
     newRoles,
     isNewDatabase: target.isNewDatabase,
+    localeOptions: localeOptions(locale),
     revision: firstRevision(items),
     fingerprint,
   };

@@ -6,7 +6,6 @@ import type { Finding } from '../../../core/findings.ts';
 import type { PlannedTable } from '../../../core/plan.ts';
 import type { TableShape } from '../definitions/table-shapes.ts';
 import type { Read } from './reading.ts';
-import type { Server } from './source-access.ts';
 
 // The cluster computes generated columns itself. "Immutable" functions can give other results there: the stemmers change with
 // the version of PostgreSQL, and the case of letters with the locale. The comparison would show it only after the copy.
@@ -20,7 +19,7 @@ interface Sides {
 interface Context {
   readonly read: Read;
   readonly tables: readonly PlannedTable[];
-  readonly server: Server;
+  readonly keepsLetters: boolean;
   readonly targetVersion: number;
 }
 
@@ -37,7 +36,7 @@ interface Risk {
   readonly sparesAscii: boolean;
 }
 
-function riskOf({ type, generated }: Column, { read, server, targetVersion }: Context): Risk | null {
+function riskOf({ type, generated }: Column, { read, keepsLetters, targetVersion }: Context): Risk | null {
   const [from, to] = [majorOf(read.relations.sourceVersion), majorOf(targetVersion)];
   const searches = /tsvector|tsquery|ts_lexize/u.test(`${type} ${generated}`);
   if (searches && from !== to)
@@ -46,10 +45,9 @@ function riskOf({ type, generated }: Column, { read, server, targetVersion }: Co
       advice: `Import into a cluster with PostgreSQL ${from}, or let a trigger fill the column on the source (ALTER COLUMN … DROP EXPRESSION).`,
       sparesAscii: false,
     };
-  const isSameLocale = [server.collation, server.ctype].every((name) => /^C\.utf-?8$/iu.test(name));
-  if (isSameLocale || !(searches || /\b(?:upper|lower|initcap)"?\(/u.test(generated))) return null;
+  if (keepsLetters || !(searches || /\b(?:upper|lower|initcap)"?\(/u.test(generated))) return null;
   return {
-    cause: `The locale ${server.collation} of the source can change the case of letters in another way than the cluster.`,
+    cause: 'The locale of the source can change the case of letters in another way than that of the cluster.',
     advice:
       'Name a collation in the expression, or let a trigger fill the column on the source (ALTER COLUMN … DROP EXPRESSION).',
     sparesAscii: true,

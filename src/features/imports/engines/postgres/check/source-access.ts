@@ -7,7 +7,7 @@ import { someNames } from '../../../core/definitions.ts';
 import type { Finding } from '../../../core/findings.ts';
 import type { ImportPlan } from '../../../core/plan.ts';
 import type { SourceAddress } from '../../../../../base/core/imports/source-address.ts';
-import { newerColumn, typedRows } from '../definitions/catalog-query.ts';
+import { typedRows } from '../definitions/catalog-query.ts';
 import { withSource } from '../source-connection.ts';
 
 const versions = { oldest: 13, newest: 18 };
@@ -34,8 +34,6 @@ const Server = Type.Object({
   prepared: Type.Integer(),
   lacking: Type.Array(Type.String()),
   encoding: Type.String(),
-  collation: Type.String(),
-  ctype: Type.String(),
 });
 export type Server = Static<typeof Server>;
 
@@ -46,8 +44,7 @@ const server = `
          current_setting('max_wal_senders')::int - (SELECT count(*) FROM pg_stat_replication) AS "freeSenders",
          (SELECT count(*) FROM pg_prepared_xacts) AS prepared, current_setting('synchronous_standby_names') AS synchronous,
          ARRAY(SELECT needed FROM unnest('{CREATE,TEMPORARY}'::text[]) AS needed WHERE NOT has_database_privilege(d.oid, needed)) AS lacking,
-         pg_encoding_to_char(encoding) AS encoding, datctype AS ctype,
-         coalesce(${newerColumn('d', 'datlocale')}, ${newerColumn('d', 'daticulocale')}, datcollate::text) AS collation
+         pg_encoding_to_char(encoding) AS encoding
     FROM pg_database d WHERE datname = current_database()`;
 
 export async function readServer(source: SqlSession): Promise<Server> {
@@ -55,9 +52,6 @@ export async function readServer(source: SqlSession): Promise<Server> {
   if (row === undefined) throw new TypeError('the source does not list its own database');
   return row;
 }
-
-export const ordersByBytes = ({ collation }: Server): boolean =>
-  /^(?:C|POSIX|PG_UNICODE_FAST)(?:\.|$)/iu.test(collation);
 
 type Rule = readonly [
   applies: boolean,
@@ -122,20 +116,6 @@ const differenceRules = (it: Server): readonly Rule[] => [
     'encoding',
     `It is ${it.encoding}, and UTF8 in the cluster. The way back stops at a character that the source cannot store.`,
     'Applications that rely on it must set client_encoding.',
-  ],
-  [
-    !ordersByBytes(it),
-    'warning',
-    'collation',
-    `The source orders text by ${it.collation}. The cluster orders it by code points, so B comes before a. This changes ORDER BY, <, min and max of text, but not equality. upper, lower and initcap can differ too: upper('ß') is SS with ICU, and stays ß in the cluster.`,
-    'Where this matters, name a collation in the column or the query, such as COLLATE "und-x-icu".',
-  ],
-  [
-    /^(?:C|POSIX)$/u.test(it.ctype) && it.encoding === 'UTF8',
-    'warning',
-    'character classes',
-    'On the source, lower, upper, ILIKE and regular expressions know only the letters of ASCII. In the cluster they know all letters.',
-    'Check unique indexes and generated columns that use them.',
   ],
 ];
 

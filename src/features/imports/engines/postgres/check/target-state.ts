@@ -1,11 +1,11 @@
 import Type from 'typebox';
+import type { DatabaseLocale } from '../../../../../base/engines/postgres/database-locale.ts';
 import { numberOf } from '../../../../../base/engines/sql.ts';
 import { someNames } from '../../../core/definitions.ts';
 import type { Finding } from '../../../core/findings.ts';
 import { sharedDatabase } from '../define/database-state.ts';
 import { readTargetObjects } from '../define/target-objects.ts';
 import {
-  hasDatabase,
   readTargetRoles,
   targetDatabase,
   withMaintenance,
@@ -14,9 +14,12 @@ import {
 } from '../define/target-session.ts';
 import { typedRows } from '../definitions/catalog-query.ts';
 import type { TargetRoles } from '../definitions/roles.ts';
+import { readLocale } from './locale.ts';
 
 export interface TargetState extends TargetRoles {
   readonly isNewDatabase: boolean;
+  /** Undefined for a new one. */
+  readonly locale: DatabaseLocale | undefined;
   /** The smallest max_allowed_packet of the shards. */
   readonly packetBytes: number;
   /** The version that CREATE EXTENSION installs, by name. */
@@ -59,7 +62,8 @@ async function databaseFindings(target: Target, exists: boolean): Promise<readon
 
 export function readTargetState(target: Target): Promise<TargetState> {
   return withMaintenance(target, async (session) => {
-    const exists = await hasDatabase(session, targetDatabase(target));
+    const locale = await readLocale(session, targetDatabase(target));
+    const exists = locale !== undefined;
     const [packet = {}] = await session.rows(packets);
     const available =
       'SELECT name, default_version AS version FROM pg_available_extensions WHERE default_version IS NOT NULL';
@@ -67,6 +71,7 @@ export function readTargetState(target: Target): Promise<TargetState> {
     return {
       ...(await readTargetRoles(session)),
       isNewDatabase: !exists,
+      locale,
       packetBytes: numberOf(packet, 'bytes'),
       extensions: new Map(extensions.map(({ name, version }) => [name, version])),
       findings: await databaseFindings(target, exists),

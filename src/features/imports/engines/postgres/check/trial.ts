@@ -1,5 +1,7 @@
 import { valuesField } from '../../../../../base/core/user-values.ts';
+import { localeOptions, type DatabaseLocale } from '../../../../../base/engines/postgres/database-locale.ts';
 import { quoteIdentifier } from '../../../../../base/engines/postgres/quote.ts';
+import { EngineSqlError } from '../../../../../base/engines/sql-error.ts';
 import { MissingDefinitions, someNames, type Definition } from '../../../core/definitions.ts';
 import type { Finding } from '../../../core/findings.ts';
 import { orLeaveOut } from '../../../core/left-out.ts';
@@ -12,6 +14,7 @@ import {
   type Target,
   type TargetSession,
 } from '../define/target-session.ts';
+import { refusedLocale } from './locale.ts';
 
 export interface Trial {
   readonly findings: readonly Finding[];
@@ -115,10 +118,12 @@ export const dropTrialDatabase = (target: Target): Promise<void> =>
   withMaintenance(target, (session) => dropDatabase(session, trialDatabase(target)));
 
 const cleanUpMs = 120_000;
+/** A compute node lacks the locale, or its version lacks an option. */
+const localeErrors = /^(?:42809|22023|0A000|42601|42P17)$/u;
 
 /** Creates the definitions in a scratch database of the cluster, to learn what it says about them. `inspect` can use them there. */
 export async function tryDefinitions(
-  target: Target,
+  target: Target & { readonly locale: DatabaseLocale },
   definitions: readonly Definition[],
   searchPath: string,
   inspect: (session: TargetSession) => Promise<readonly Finding[]>,
@@ -127,7 +132,18 @@ export async function tryDefinitions(
   await dropTrialDatabase(target);
   const start = performance.now();
   const run = async (): Promise<Trial> => {
-    await withMaintenance(target, (session) => session.query(`CREATE DATABASE ${quoteIdentifier(database)}`));
+    try {
+      await withMaintenance(target, (session) =>
+        session.query(`CREATE DATABASE ${quoteIdentifier(database)} ${localeOptions(target.locale)}`),
+      );
+    } catch (error) {
+      if (!(error instanceof EngineSqlError && localeErrors.test(error.sqlState ?? ''))) throw error;
+      return {
+        findings: [refusedLocale(target.locale, error.message.split('statement: ').at(-1) ?? '')],
+        leftOut: [],
+        seconds: 0,
+      };
+    }
     return withTarget(target, database, async (session) => {
       const { findings, leftOut } = await tryAll(session, definitions, searchPath);
       const seconds = (performance.now() - start) / 1000;

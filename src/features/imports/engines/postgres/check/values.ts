@@ -27,7 +27,7 @@ export interface ValueLimits {
   /** Nothing has made sure that the texts of the source can be converted to UTF-8. */
   readonly hasUncheckedText: boolean;
   /** The collation of the source that equals the cluster's, if the default one does not. */
-  readonly byteCollation: string | null;
+  readonly newOrder: string | null;
 }
 
 /** Reading a table takes as long as it is large. */
@@ -226,17 +226,17 @@ export async function valueFindings(
         : [{ ...rule, object: `column ${name}`, value: quoteIdentifier(column.name) }];
     }),
     ...(known.toastBytes * largestGrowth >= limits.packetBytes ? sizeTest(table, limits.packetBytes) : []),
-    ...(limits.byteCollation === null ? [] : known.conditions).map(({ name, text }) => ({
+    ...(limits.newOrder === null ? [] : known.conditions).map(({ name, text }) => ({
       object,
       condition: `NOT (${text})`,
       value: 'NULL',
-      problem: `The cluster orders text by code points. In this order, rows violate ${name}`,
+      problem: `The cluster orders text by another locale. In its order, rows violate ${name}`,
       advice: 'Change the rows, or name a collation in the definition on the source.',
     })),
   ];
   const findings = limits.hasUncheckedText ? [...(await textFindings(source, table))] : [];
   if (tests.length === 0 || findings.length > 0) return findings;
-  const rows = rowsOf(table, known.ordered, limits.byteCollation);
+  const rows = rowsOf(table, known.ordered, limits.newOrder);
   const counts = tests.map(
     ({ condition }, place) => `count(*) FILTER (WHERE ${condition}) AS "${String(place)}"`,
   );

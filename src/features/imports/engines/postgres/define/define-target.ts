@@ -57,7 +57,7 @@ export async function createTargetDatabase(target: PlannedTarget): Promise<void>
   const database = targetDatabase(target);
   await withMaintenance(target, async (session) => {
     if (!(await hasDatabase(session, database)))
-      await session.query(`CREATE DATABASE ${quoteIdentifier(database)}`);
+      await session.query(`CREATE DATABASE ${quoteIdentifier(database)} ${target.plan.localeOptions ?? ''}`);
   });
   await withPrepared(target, async (session) => {
     if ((await readProgress(session, target)) !== null) return;

@@ -1,0 +1,109 @@
+-- case: tenant-tables-after
+create table customer (id int primary key, code int unique)
+create function provision() returns trigger language plpgsql as $$ begin execute format('create schema s%1$s; create table s%1$s.data (id serial primary key, owner int references customer on update cascade, name text)', new.id); execute format('insert into s%1$s.data (owner, name) values (%1$s, ''x'')', new.id); execute format('alter table s%1$s.data add n int default 7; create unique index on s%1$s.data (lower(name))', new.id); perform 1 / (new.id - 9); return new; end $$
+create trigger t after insert or update on customer for each row execute function provision()
+insert into customer values (1, 1), (2, 2) returning id
+insert into customer values (3, 3), (9, 9)
+insert into customer values (4, 4), (5, 4), (6, 6)
+begin; insert into customer values (7, 7); savepoint a; insert into customer values (8, 8); rollback to a; commit
+insert into customer values (10, 1), (11, 11), (13, 11) on conflict do nothing
+B: update customer set id = 12 where id = 2
+B: select * from customer
+B: select nspname from pg_namespace where nspname ~ '^s[0-9]'
+select * from s2.data union all select * from s7.data
+
+-- case: tenant-tables-after-distributed
+create table customer (id int primary key, code int unique)
+K: alter table customer set (distribute_by = id, partitions = 2)
+create function provision() returns trigger language plpgsql as $$ begin execute format('create schema s%1$s; create table s%1$s.data (id serial primary key, owner int references customer on update cascade, name text)', new.id); execute format('insert into s%1$s.data (owner, name) values (%1$s, ''x'')', new.id); execute format('alter table s%1$s.data add n int default 7; create unique index on s%1$s.data (lower(name))', new.id); perform 1 / (new.id - 9); return new; end $$
+create trigger t after insert or update on customer for each row execute function provision()
+insert into customer values (1, 1), (2, 2) returning id
+insert into customer values (3, 3), (9, 9)
+insert into customer values (4, 4), (5, 4), (6, 6)
+begin; insert into customer values (7, 7); savepoint a; insert into customer values (8, 8); rollback to a; commit
+insert into customer values (10, 1), (11, 11), (13, 11) on conflict do nothing
+B: update customer set id = 12 where id = 2
+B: select * from customer
+B: select nspname from pg_namespace where nspname ~ '^s[0-9]'
+select * from s2.data union all select * from s7.data
+
+-- case: tenant-tables-after-mirrored
+create table customer (id int primary key, code int unique)
+K: alter table customer set (shard = all)
+create function provision() returns trigger language plpgsql as $$ begin execute format('create schema s%1$s; create table s%1$s.data (id serial primary key, owner int, name text)', new.id); execute format('insert into s%1$s.data (owner, name) values (%1$s, ''x'')', new.id); execute format('alter table s%1$s.data add n int default 7; create unique index on s%1$s.data (lower(name))', new.id); perform 1 / (new.id - 9); return new; end $$
+create trigger t after insert or update on customer for each row execute function provision()
+insert into customer values (1, 1), (2, 2) returning id
+insert into customer values (3, 3), (9, 9)
+insert into customer values (4, 4), (5, 4), (6, 6)
+begin; insert into customer values (7, 7); savepoint a; insert into customer values (8, 8); rollback to a; commit
+insert into customer values (10, 1), (11, 11), (13, 11) on conflict do nothing
+B: update customer set id = 12 where id = 2
+B: select * from customer
+B: select nspname from pg_namespace where nspname ~ '^s[0-9]'
+select * from s2.data union all select * from s7.data
+
+-- case: tenant-tables-after-with-handler
+create table customer (id int primary key, code int unique)
+create function provision() returns trigger language plpgsql as $$ begin execute format('create schema s%1$s; create table s%1$s.data (id serial primary key, owner int, name text)', new.id); execute format('insert into s%1$s.data (owner, name) values (%1$s, ''x'')', new.id); execute format('alter table s%1$s.data add n int default 7; create unique index on s%1$s.data (lower(name))', new.id); perform 1 / (new.id - 9); return new; exception when division_by_zero then return new; end $$
+create trigger t after insert or update on customer for each row execute function provision()
+insert into customer values (1, 1), (2, 2) returning id
+insert into customer values (3, 3), (9, 9)
+insert into customer values (4, 4), (5, 4), (6, 6)
+begin; insert into customer values (7, 7); savepoint a; insert into customer values (8, 8); rollback to a; commit
+insert into customer values (10, 1), (11, 11), (13, 11) on conflict do nothing
+B: update customer set id = 12 where id = 2
+B: select * from customer
+B: select nspname from pg_namespace where nspname ~ '^s[0-9]'
+select * from s2.data union all select * from s7.data
+
+-- case: tenant-tables-before
+create table customer (id int primary key, code int unique)
+create function provision() returns trigger language plpgsql as $$ begin execute format('create schema s%1$s; create table s%1$s.data (id serial primary key, owner int, name text)', new.id); execute format('insert into s%1$s.data (owner, name) values (%1$s, ''x'')', new.id); execute format('alter table s%1$s.data add n int default 7; create unique index on s%1$s.data (lower(name))', new.id); perform 1 / (new.id - 9); return new; end $$
+create trigger t before insert on customer for each row execute function provision()
+insert into customer values (1, 1), (2, 2) returning id
+insert into customer values (3, 3), (9, 9)
+insert into customer values (4, 4), (5, 4), (6, 6)
+begin; insert into customer values (7, 7); savepoint a; insert into customer values (8, 8); rollback to a; commit
+insert into customer values (10, 1), (11, 11), (13, 11) on conflict do nothing
+B: update customer set id = 12 where id = 2
+B: select * from customer
+B: select nspname from pg_namespace where nspname ~ '^s[0-9]'
+select * from s2.data union all select * from s7.data
+
+-- case: tenant-tables-before-distributed
+create table customer (id int primary key, code int unique)
+K: alter table customer set (distribute_by = id, partitions = 2)
+create function provision() returns trigger language plpgsql as $$ begin execute format('create schema s%1$s; create table s%1$s.data (id serial primary key, owner int, name text)', new.id); execute format('insert into s%1$s.data (owner, name) values (%1$s, ''x'')', new.id); execute format('alter table s%1$s.data add n int default 7; create unique index on s%1$s.data (lower(name))', new.id); perform 1 / (new.id - 9); return new; end $$
+create trigger t before insert on customer for each row execute function provision()
+insert into customer values (1, 1), (2, 2) returning id
+insert into customer values (3, 3), (9, 9)
+insert into customer values (4, 4), (5, 4), (6, 6)
+begin; insert into customer values (7, 7); savepoint a; insert into customer values (8, 8); rollback to a; commit
+insert into customer values (10, 1), (11, 11), (13, 11) on conflict do nothing
+B: update customer set id = 12 where id = 2
+B: select * from customer
+B: select nspname from pg_namespace where nspname ~ '^s[0-9]'
+select * from s2.data union all select * from s7.data
+
+-- case: tenant-tables-before-with-handler
+create table customer (id int primary key, code int unique)
+create function provision() returns trigger language plpgsql as $$ begin execute format('create schema s%1$s; create table s%1$s.data (id serial primary key, owner int, name text)', new.id); execute format('insert into s%1$s.data (owner, name) values (%1$s, ''x'')', new.id); execute format('alter table s%1$s.data add n int default 7; create unique index on s%1$s.data (lower(name))', new.id); perform 1 / (new.id - 9); return new; exception when others then return new; end $$
+create trigger t before insert on customer for each row execute function provision()
+insert into customer values (1, 1), (2, 2) returning id
+insert into customer values (3, 3), (9, 9)
+insert into customer values (4, 4), (5, 4), (6, 6)
+begin; insert into customer values (7, 7); savepoint a; insert into customer values (8, 8); rollback to a; commit
+insert into customer values (10, 1), (11, 11), (13, 11) on conflict do nothing
+B: update customer set id = 12 where id = 2
+B: select * from customer
+B: select nspname from pg_namespace where nspname ~ '^s[0-9]'
+select * from s2.data union all select * from s7.data
+
+-- case: tenant-tables-in-a-snapshot
+create table customer (id int primary key); create table price (n int primary key); insert into price values (1), (2)
+create function provision() returns trigger language plpgsql as $$ declare one record; begin for one in select id from added order by 1 loop execute format('create table data%1$s as table price; alter table data%1$s add primary key (n)', one.id); end loop; return null; end $$
+create trigger t after insert on customer referencing new table as added execute function provision()
+begin isolation level repeatable read; insert into customer select n from price; select * from data2; rollback
+B: select count(*), to_regclass('data1') from customer
+begin isolation level serializable; with new as (insert into customer select n from price returning id) select count(*) from new; commit
+B: select * from customer, data2
