@@ -63,6 +63,7 @@ export const distributedReasons: Reasons = [
       join_hash: [485],
       // The values of ctid.
       tid: [20],
+      tidrangescan: [28, 82, 92, 93, 94, 95, 96],
       tidscan: [9, 14, 18, 23, 28, 33, 40, 48, 53, 60, 61, 62, 68, 69, 99],
     },
   ],
