@@ -3,12 +3,7 @@ import { unpackedNewerPostgres } from '../../../scripts/setup/newer-postgres.ts'
 import { withValues } from '../../../src/base/core/user-values.ts';
 import type { Finding } from '../../../src/features/imports/core/findings.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
-import {
-  DefinitionImport,
-  dumpedDefinitions,
-  errorsOf,
-  run,
-} from '../../support/import/definition-ground.ts';
+import { DefinitionImport, errorsOf, run } from '../../support/import/definition-ground.ts';
 import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
@@ -205,7 +200,7 @@ describe('the check with choices of the user', { timeout: 480_000 }, () => {
       CREATE TABLE good (id int PRIMARY KEY, name text COLLATE caseless, place point); CREATE INDEX ON good USING gist (place);
       CREATE TABLE bad (id int, what regclass) PARTITION BY LIST (id); CREATE TABLE bad_1 PARTITION OF bad DEFAULT; CREATE VIEW on_bad AS TABLE bad_1;
       CREATE UNLOGGED TABLE cache (id serial); SELECT lo_create(0); CREATE PUBLICATION mine;
-      CREATE VIEW sample AS SELECT * FROM good TABLESAMPLE system (1); CREATE VIEW versions AS SELECT xmin::text AS version FROM good;
+      CREATE VIEW sample AS SELECT * FROM good TABLESAMPLE system (1); CREATE VIEW versions AS SELECT cmin::text AS version FROM good;
       CREATE FUNCTION old() RETURNS void LANGUAGE sql AS 'DELETE FROM good WHERE ctid IS NULL';
       CREATE FUNCTION watch() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END'`,
     );
@@ -333,8 +328,8 @@ describe('the check with choices of the user', { timeout: 480_000 }, () => {
     expect(await run({ ...one.address, user: 'clerk', password: 'Clerk-test-1' }, 'TABLE orders')).toEqual(
       [],
     );
-    expect(await dumpedDefinitions(one.address, source.installation)).toContainEqual(
-      has('PARTITION BY HASH ("Id")'),
-    );
+    expect(await run(one.address, `SELECT pg_get_partkeydef('public."Customer"'::regclass) AS key`)).toEqual([
+      { key: 'HASH ("Id")' },
+    ]);
   });
 });
