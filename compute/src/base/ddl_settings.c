@@ -19,6 +19,7 @@ int kluster_partitions = 16;
 int kluster_test_key = KLUSTER_NO_TEST_KEY;
 bool kluster_allow_moves = true;
 int kluster_small_table_rows = 1000;
+bool kluster_special_values = true;
 int kluster_long_build_rows = 500000;
 bool kluster_online_rewrites = true;
 bool kluster_online_rewrites_only = false;
@@ -85,6 +86,9 @@ kluster_define_ddl_settings(void)
 	DefineCustomBoolVariable("kluster.online_rewrites_only",
 							 "A rewrite that finds no job fails, instead of locking its table.", NULL,
 							 &kluster_online_rewrites_only, false, PGC_USERSET, 0, NULL, NULL, NULL);
+	DefineCustomBoolVariable("kluster.special_values", "New columns get room for NaN and the infinities.",
+							 "Otherwise date, timestamp(p) and numeric(p,s) have the smaller types of MySQL.",
+							 &kluster_special_values, true, PGC_USERSET, 0, NULL, NULL, NULL);
 	DefineCustomBoolVariable("kluster.allow_moves",
 							 "Owners of tables can move them with ALTER TABLE ... SET (shard = ...).", NULL,
 							 &kluster_allow_moves, true, PGC_SUSET, 0, NULL, NULL, NULL);

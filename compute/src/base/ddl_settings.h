@@ -53,6 +53,9 @@ extern int kluster_sequence_block;
 extern bool kluster_allow_moves;
 extern int kluster_small_table_rows;
 
+/* See types/special_value.h. */
+extern bool kluster_special_values;
+
 /* See definitions/tables/long_build.h. Negative: no build is long. */
 extern int kluster_long_build_rows;
 

@@ -27,6 +27,7 @@
 #include "table/mirrors.h"
 #include "table/options.h"
 #include "table/table_shape.h"
+#include "types/special_value.h"
 
 /* A session keeps so many plans. Further ones serve one statement. */
 #define MOST_PLANS 1000
@@ -51,7 +52,8 @@ kluster_shard_compares(Form_pg_attribute own, Form_pg_attribute referenced)
 
 	return kluster_type_of(own->atttypid, own->atttypmod, &one) &&
 		   kluster_type_of(referenced->atttypid, referenced->atttypmod, &other) && one.form == other.form &&
-		   kluster_has_equality(&one) && one.form != KLUSTER_FLOAT && compares_bytes(own->attcollation) &&
+		   kluster_has_equality(&one) && one.form != KLUSTER_FLOAT &&
+		   kluster_nan_digits(&one) == kluster_nan_digits(&other) && compares_bytes(own->attcollation) &&
 		   compares_bytes(referenced->attcollation);
 }
 

@@ -136,7 +136,7 @@ is_value_of(KlusterForm form, const char *text)
 		case KLUSTER_FLOAT:
 			return is_number(text, "0123456789.e+-");
 		case KLUSTER_DATE:
-			return has_pattern(text, "9999-99-99");
+			return has_pattern(text, "9999-99-99") || has_pattern(text, "9999-99-99 99:99:99");
 		case KLUSTER_TIME:
 			return has_pattern(text, "99:99:99");
 		case KLUSTER_TIMESTAMP:

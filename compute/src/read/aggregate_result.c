@@ -15,6 +15,7 @@
 #include "base/compat.h"
 #include "read/aggregate_result.h"
 #include "types/decimal.h"
+#include "types/special_value.h"
 
 /* The binary form of a numeric begins with four numbers: digits, weight, sign and scale. */
 #define HEADER_FIELDS 4
@@ -75,18 +76,19 @@ append_sum(StringInfo state, const char *sum)
 static Datum
 serialized_state(KlusterResultKind kind, const char *sum, const char *count)
 {
+	bool is_nan = strcmp(sum, "NaN") == 0;
 	StringInfoData state;
 
 	pq_begintypsend(&state);
 	pq_sendint64(&state, pg_strtoint64(count));
-	append_sum(&state, sum);
+	append_sum(&state, is_nan ? "0" : sum);
 	if (kind == KLUSTER_NUMERICS_STATE)
 	{
 		/* The largest scale and its number of values, which only window functions use. */
 		pq_sendint32(&state, 0);
 		pq_sendint64(&state, 0);
-		/* The numbers of NaN, Infinity and -Infinity, which a shard cannot store. */
-		pq_sendint64(&state, 0);
+		/* The numbers of NaN, Infinity and -Infinity. One is as good as many. */
+		pq_sendint64(&state, is_nan);
 		pq_sendint64(&state, 0);
 		pq_sendint64(&state, 0);
 	}
@@ -102,7 +104,7 @@ field_of(char **fields, int number)
 }
 
 Datum
-kluster_aggregate_result(KlusterResultKind kind, char **fields, int first, bool *is_null)
+kluster_aggregate_result(KlusterResultKind kind, char **fields, int first, int nan_digits, bool *is_null)
 {
 	const char *sum = field_of(fields, first);
 	const char *count = field_of(fields, first + 1);
@@ -110,6 +112,8 @@ kluster_aggregate_result(KlusterResultKind kind, char **fields, int first, bool 
 	*is_null = sum == NULL;
 	if (*is_null)
 		return (Datum) 0;
+	if (kluster_is_nan_text(sum, nan_digits))
+		sum = "NaN";
 	switch (kind)
 	{
 		case KLUSTER_AVERAGE:

@@ -27,7 +27,8 @@ extern KlusterResultKind kluster_result_kind(const Expr *expression);
 /* MySQL would compute equal aggregates twice. So a sum or a count may be this sign and the position of another field instead. */
 #define KLUSTER_SAME_FIELD '='
 
-/* The value for a kind with two fields, which begin at `first`. */
-extern Datum kluster_aggregate_result(KlusterResultKind kind, char **fields, int first, bool *is_null);
+/* The value for a kind with two fields, which begin at `first`. `nan_digits`: of the sum. */
+extern Datum
+kluster_aggregate_result(KlusterResultKind kind, char **fields, int first, int nan_digits, bool *is_null);
 
 #endif

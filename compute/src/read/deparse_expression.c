@@ -18,6 +18,7 @@
 #include "base/quote.h"
 #include "read/expressions/extremes.h"
 #include "read/expressions/precision.h"
+#include "read/expressions/special_terms.h"
 #include "read/expressions/subquery.h"
 #include "read/locking/lock_plan.h"
 #include "read/shippable.h"
@@ -57,7 +58,7 @@ codec_for(const KlusterDeparse *deparse, Oid type, int32 modifier)
 {
 	KlusterCodec *codec = kluster_comparand_codec(type, modifier);
 
-	codec->longest = deparse->out->longest;
+	kluster_fit_codec(codec, deparse->out->longest);
 	return codec;
 }
 
@@ -83,15 +84,20 @@ has_escape(const char *symbol, const Expr *right)
 static void
 deparse_side(KlusterDeparse *deparse, Expr *side, const char *symbol, Expr *other)
 {
-	if (OidIsValid(deparse->table) || (strcmp(symbol, "=") != 0 && strcmp(symbol, "<=>") != 0))
+	bool is_search = !OidIsValid(deparse->table) && (strcmp(symbol, "=") == 0 || strcmp(symbol, "<=>") == 0);
+	const char *pattern = is_search ? kluster_equality_pattern(deparse->own, side, other) : "$1";
+
+	if (strcmp(pattern, "$1") == 0 || kluster_has_all_digits(deparse, other))
 		kluster_deparse_expression(deparse, side);
 	else
-		kluster_deparse_term(deparse, kluster_equality_pattern(deparse->own, side, other), list_make1(side));
+		kluster_deparse_term(deparse, pattern, list_make1(side));
 }
 
 static void
 deparse_infix(KlusterDeparse *deparse, Expr *left, const char *symbol, Expr *right)
 {
+	if (kluster_deparse_special(deparse, left, symbol, right))
+		return;
 	appendStringInfoChar(sql_of(deparse), '(');
 	deparse_side(deparse, left, symbol, right);
 	appendStringInfo(sql_of(deparse), " %s ", symbol);
@@ -128,20 +134,32 @@ kluster_deparse_hole(KlusterDeparse *deparse, KlusterHole hole, Expr *value, Oid
 		kluster_postpone_error(deparse->out, kluster_risk_of(deparse->root, value));
 }
 
+static int
+nan_digits_of(const KlusterDeparse *deparse, Expr *expression)
+{
+	KlusterScope scope = {.own = deparse->own, .root = deparse->root};
+
+	return OidIsValid(deparse->table) ? 0 : kluster_nan_digits_of(&scope, expression);
+}
+
 static void
 deparse_list(KlusterDeparse *deparse, ScalarArrayOpExpr *operation)
 {
 	Expr *list = lsecond(operation->args);
+	int longest = deparse->out->longest;
 
 	appendStringInfoChar(sql_of(deparse), '(');
 	kluster_deparse_expression(deparse, linitial(operation->args));
 	appendStringInfoString(sql_of(deparse), operation->useOr ? " IN " : " NOT IN ");
+	if (longest == 0)
+		deparse->out->longest = nan_digits_of(deparse, linitial(operation->args));
 	if (IsA(list, Const))
 		kluster_append_list(sql_of(deparse),
 							codec_for(deparse, get_element_type(exprType((Node *) list)), -1),
 							((Const *) list)->constvalue, !OidIsValid(deparse->table));
 	else
 		kluster_deparse_hole(deparse, KLUSTER_HOLE_LIST, list, exprType((Node *) list), -1);
+	deparse->out->longest = longest;
 	appendStringInfoChar(sql_of(deparse), ')');
 }
 
@@ -223,6 +241,7 @@ static void
 deparse_case(KlusterDeparse *deparse, CaseExpr *choice)
 {
 	Oid type = getBaseType(choice->casetype);
+	int nan_digits = nan_digits_of(deparse, (Expr *) choice);
 	ListCell *cell;
 
 	appendStringInfoString(sql_of(deparse), "(CASE");
@@ -233,19 +252,19 @@ deparse_case(KlusterDeparse *deparse, CaseExpr *choice)
 		appendStringInfoString(sql_of(deparse), " WHEN ");
 		kluster_deparse_expression(deparse, when->expr);
 		appendStringInfoString(sql_of(deparse), " THEN ");
-		kluster_deparse_expression(deparse, when->result);
+		kluster_deparse_with_nan(deparse, when->result, nan_digits);
 	}
 	/* Without a number among its results, MySQL would compute with doubles around it. */
 	if (!OidIsValid(deparse->table) && (type == NUMERICOID || isfinite(kluster_most_of(type))) &&
 		may_lack_type(deparse->own, (Node *) choice))
 		appendStringInfoString(sql_of(deparse), " WHEN FALSE THEN 0");
 	appendStringInfoString(sql_of(deparse), " ELSE ");
-	kluster_deparse_expression(deparse, choice->defresult);
+	kluster_deparse_with_nan(deparse, choice->defresult, nan_digits);
 	appendStringInfoString(sql_of(deparse), " END)");
 }
 
 static void
-deparse_call(KlusterDeparse *deparse, const char *name, List *arguments)
+deparse_call(KlusterDeparse *deparse, const char *name, List *arguments, int nan_digits)
 {
 	ListCell *cell;
 
@@ -254,7 +273,7 @@ deparse_call(KlusterDeparse *deparse, const char *name, List *arguments)
 	{
 		if (foreach_current_index(cell) > 0)
 			appendStringInfoChar(sql_of(deparse), ',');
-		kluster_deparse_expression(deparse, lfirst(cell));
+		kluster_deparse_with_nan(deparse, lfirst(cell), nan_digits);
 	}
 	appendStringInfoChar(sql_of(deparse), ')');
 }
@@ -274,26 +293,6 @@ deparse_scale(KlusterDeparse *deparse, Expr *expression)
 	else
 		kluster_deparse_term(deparse, psprintf("IF($1 IS NULL, NULL, %d)", term.scale),
 							 list_make1(expression));
-}
-
-void
-kluster_deparse_term(KlusterDeparse *deparse, const char *pattern, const List *operands)
-{
-	while (*pattern != '\0')
-	{
-		char sign = *pattern++;
-		char *end;
-		Expr *operand;
-
-		if (sign != '$' && sign != '#')
-		{
-			appendStringInfoChar(sql_of(deparse), sign);
-			continue;
-		}
-		operand = list_nth(operands, (int) strtol(pattern, &end, 10) - 1);
-		(sign == '$' ? kluster_deparse_expression : deparse_scale)(deparse, operand);
-		pattern = end;
-	}
 }
 
 static bool
@@ -324,6 +323,45 @@ with_integer_operands(const KlusterDeparse *deparse, const KlusterTerm *term)
 			appendStringInfoChar(&pattern, *at);
 	}
 	return pattern.data;
+}
+
+/* One of the two texts that a term has for NaN. */
+static void
+deparse_around_nan(KlusterDeparse *deparse, Expr *expression, bool is_test)
+{
+	KlusterScope scope = {.own = deparse->own, .root = deparse->root};
+	KlusterTerm term;
+
+	(void) kluster_term(&scope, expression, &term);
+	term.pattern = is_test ? term.nan_test : term.unguarded;
+	if (term.pattern != NULL)
+		kluster_deparse_term(deparse, with_integer_operands(deparse, &term), term.operands);
+	else
+		kluster_deparse_term(deparse, psprintf("$1 = %s", kluster_nan_text(term.nan_digits)),
+							 list_make1(expression));
+}
+
+void
+kluster_deparse_term(KlusterDeparse *deparse, const char *pattern, const List *operands)
+{
+	while (*pattern != '\0')
+	{
+		char sign = *pattern++;
+		char *end;
+		Expr *operand;
+
+		if (strchr("$#~@", sign) == NULL)
+		{
+			appendStringInfoChar(sql_of(deparse), sign);
+			continue;
+		}
+		operand = list_nth(operands, (int) strtol(pattern, &end, 10) - 1);
+		if (sign == '~' || sign == '@')
+			deparse_around_nan(deparse, operand, sign == '~');
+		else
+			(sign == '$' ? kluster_deparse_expression : deparse_scale)(deparse, operand);
+		pattern = end;
+	}
 }
 
 /* False, and appends nothing, if the expression has no pattern. */
@@ -376,13 +414,14 @@ kluster_deparse_expression(KlusterDeparse *deparse, Expr *expression)
 			break;
 		case T_FuncExpr:
 			deparse_call(deparse, kluster_function_spelling(((FuncExpr *) expression)->funcid).text,
-						 ((FuncExpr *) expression)->args);
+						 ((FuncExpr *) expression)->args, 0);
 			break;
 		case T_CaseExpr:
 			deparse_case(deparse, (CaseExpr *) expression);
 			break;
 		case T_CoalesceExpr:
-			deparse_call(deparse, "COALESCE", ((CoalesceExpr *) expression)->args);
+			deparse_call(deparse, "COALESCE", ((CoalesceExpr *) expression)->args,
+						 nan_digits_of(deparse, expression));
 			break;
 		case T_ScalarArrayOpExpr:
 			deparse_list(deparse, (ScalarArrayOpExpr *) expression);

@@ -19,6 +19,7 @@
 
 #include "base/compat.h"
 #include "base/quote.h"
+#include "read/expressions/special_terms.h"
 #include "read/long_order.h"
 #include "types/stand_in.h"
 
@@ -89,6 +90,22 @@ uniform_text(const Expr *key)
 	}
 }
 
+#define FLOAT_EDGE CppAsString2(KLUSTER_INFINITE_FLOAT)
+
+/* The floats from the sentinels on begin alike. Their rest is their distance from there, as a number of three hexadecimal digits. */
+static void
+deparse_float_parts(KlusterDeparse *deparse, Expr *key, bool is_descending)
+{
+	kluster_deparse_pattern(deparse,
+							psprintf("'%c', IFNULL(HEX(CONCAT(LEAST(GREATEST(? + 0, -" FLOAT_EDGE
+									 "), " FLOAT_EDGE "))), '-'), ',', '%c', "
+									 "IF(ABS(?) >= " FLOAT_EDGE ", HEX(2048 + (%s - SIGN(?) * " FLOAT_EDGE
+									 ") / POW(2, 971)), ''), ','",
+									 SORTED, is_descending ? DESCENDING_REST : ASCENDING_REST,
+									 kluster_float_rank("?")),
+							key);
+}
+
 static void
 deparse_parts(KlusterDeparse *deparse, Expr *key, bool is_descending)
 {
@@ -96,6 +113,11 @@ deparse_parts(KlusterDeparse *deparse, Expr *key, bool is_descending)
 	int beginning = longest - KLUSTER_STAND_IN_END;
 	const char *sorted = longest > 0 ? psprintf("LEFT(?, %d)", beginning) : uniform_text(key);
 
+	if (kluster_has_float_sentinels(deparse->own, key))
+	{
+		deparse_float_parts(deparse, key, is_descending);
+		return;
+	}
 	kluster_deparse_pattern(deparse, psprintf("'%c', IFNULL(HEX(%s), '-'), ','", SORTED, sorted), key);
 	if (longest > 0)
 		kluster_deparse_pattern(deparse,
@@ -116,11 +138,12 @@ kluster_deparse_order_field(KlusterDeparse *deparse, const KlusterSelect *select
 		Expr *key = kluster_sort_expression(select->ordered, lfirst(cell));
 		int longest = kluster_longest_of(deparse, key);
 
-		if (longest == 0)
+		if (longest == 0 && !kluster_has_float_sentinels(deparse->own, key))
 			continue;
-		appendStringInfoString(sql, needed == 0 ? ", IF(CHAR_LENGTH(" : " OR CHAR_LENGTH(");
+		appendStringInfo(sql, "%s%s(", needed == 0 ? ", IF(" : " OR ", longest > 0 ? "CHAR_LENGTH" : "ABS");
 		kluster_deparse_stored(deparse, key);
-		appendStringInfo(sql, ") > %d", longest - KLUSTER_STAND_IN_END);
+		appendStringInfoString(sql, longest > 0 ? psprintf(") > %d", longest - KLUSTER_STAND_IN_END)
+												: ") >= " FLOAT_EDGE);
 		needed = foreach_current_index(cell) + 1;
 	}
 	for (int i = 0; i < needed; i++)

@@ -3,7 +3,8 @@
  *
  * The shard sorts by the stored column, so that it can use an index. This is the right order, except within a run: rows whose values
  * begin alike, and are longer than the beginning of a stand-in. Rows with such long values bring their sort keys in an additional
- * field, and each run is sorted again here.
+ * field, and each run is sorted again here. The largest floats form runs too, together with their sentinels
+ * (types/special_value.h).
  *
  * A LIMIT or OFFSET can cut a run. So the rows of such a statement are read before the first one is used. If one of them has a long
  * value, the statement is repeated for more rows.

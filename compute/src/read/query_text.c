@@ -108,7 +108,7 @@ kluster_query_begin(List *node, List *expressions, PlanState *parent)
 		query->codecs[i] = codec_of_hole(query->holes[i], list_nth_oid(lfourth(node), i),
 										 list_nth_int(list_nth(node, 4), i));
 		if (query->codecs[i] != NULL)
-			query->codecs[i]->longest = list_nth_int(list_nth(node, 5), i);
+			kluster_fit_codec(query->codecs[i], list_nth_int(list_nth(node, 5), i));
 		if (query->holes[i] == KLUSTER_HOLE_SEARCH)
 			query->searches =
 				lappend(query->searches,

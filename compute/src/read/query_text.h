@@ -42,7 +42,7 @@ typedef struct KlusterText
 	List *lengths;		   /* integers: `longest` at each hole */
 	List *risks;		   /* integers: KlusterRisk; none where an error is raised at once */
 	bool fails_at_once;	   /* while values are written whose errors do not wait */
-	int longest; /* above 0 while columns are written as they are stored, and values as stand-ins of this length */
+	int longest; /* not 0 while columns are written as they are stored, and values for them (kluster_fit_codec()) */
 	bool may_fail;		 /* it computes something that fails for some rows, as by an overflow */
 	uint64 terms_in_utc; /* kluster_terms_in_utc at its begin */
 } KlusterText;

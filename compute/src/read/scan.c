@@ -22,6 +22,7 @@
 
 #include "read/consistent_read.h"
 #include "read/cursor.h"
+#include "read/expressions/special_terms.h"
 #include "read/expressions/term.h"
 #include "read/indexes/portions.h"
 #include "read/joins/effects.h"
@@ -133,6 +134,22 @@ prepare_fields(KlusterScan *scan, List *attributes, List *kinds, TupleDesc descr
 	}
 }
 
+/* The type of a computed decimal does not tell its sentinel. */
+static void
+prepare_computed_fields(KlusterScan *scan, const List *targets)
+{
+	for (int i = 0; targets != NIL && i < scan->fields; i++)
+	{
+		Expr *target = scan->attributes[i] > 0
+						   ? list_nth_node(TargetEntry, targets, scan->attributes[i] - 1)->expr
+						   : NULL;
+
+		if (target != NULL && !IsA(target, Var) &&
+			(scan->codecs[i]->mapped.form == KLUSTER_DECIMAL || scan->kinds[i] == KLUSTER_NUMERICS_STATE))
+			scan->codecs[i]->nan_digits = kluster_nan_digits_of(NULL, target);
+	}
+}
+
 static void
 require_utf8(void)
 {
@@ -239,6 +256,7 @@ kluster_begin_scan(ForeignScanState *node, int flags)
 	prepare_fields(scan, list_nth(plan->fdw_private, KLUSTER_SCAN_ATTRIBUTES),
 				   list_nth(plan->fdw_private, KLUSTER_SCAN_KINDS),
 				   node->ss.ss_ScanTupleSlot->tts_tupleDescriptor);
+	prepare_computed_fields(scan, plan->fdw_scan_tlist);
 	scan->candidates = kluster_begin_candidates(scan, list_nth(plan->fdw_private, KLUSTER_SCAN_CANDIDATES));
 	scan->shows_version = kluster_shows_version(plan);
 	scan->portions = kluster_begin_portions(scan, list_nth(plan->fdw_private, KLUSTER_SCAN_PORTIONS));
@@ -266,7 +284,8 @@ kluster_fill_slot(KlusterScan *scan, TupleTableSlot *slot, char **values, unsign
 			version = (TransactionId) strtoul(values[at], NULL, 10);
 		else if (scan->kinds[i] != KLUSTER_ONE_FIELD)
 			slot->tts_values[column] =
-				kluster_aggregate_result(scan->kinds[i], values, at, &slot->tts_isnull[column]);
+				kluster_aggregate_result(scan->kinds[i], values, at, scan->codecs[i]->nan_digits,
+										 &slot->tts_isnull[column]);
 		else if (values[at] != NULL && column >= 0)
 		{
 			slot->tts_isnull[column] = false;

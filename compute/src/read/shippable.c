@@ -29,6 +29,7 @@
 
 #include "base/compat.h"
 #include "read/aggregate_result.h"
+#include "read/expressions/special_terms.h"
 #include "read/expressions/subquery.h"
 #include "read/shippable.h"
 #include "types/value.h"
@@ -232,7 +233,7 @@ kluster_is_parameter(Relids own, Expr *expression)
 		contain_agg_clause((Node *) expression) || contain_window_function((Node *) expression))
 		return false;
 	element = get_element_type(getBaseType(exprType((Node *) expression)));
-	/* Infinite floats have no literal, but this is known only at execution. */
+	/* Shards do not have the largest floats in order, and the value is known only at execution. */
 	return kluster_comparand_form(OidIsValid(element) ? element : exprType((Node *) expression),
 								  OidIsValid(element) ? -1 : exprTypmod((Node *) expression), &form) &&
 		   form != KLUSTER_FLOAT;
@@ -302,7 +303,8 @@ comparison_term(const KlusterScope *scope, const Operator *found, const OpExpr *
 	if (lacks_collation(scope, left.form, operation->inputcollid))
 		return false;
 	if (!(found->need == NEED_ORDER ? has_order : has_equality)(left.form, operation->inputcollid) ||
-		!are_comparable(scope, symbol, &left, &right, term))
+		!are_comparable(scope, symbol, &left, &right, term) ||
+		(!scope->is_definition && !kluster_compares_special(&left, &right, found->need == NEED_ORDER)))
 		return false;
 	if (IsA(operation, DistinctExpr) && term->pattern != NULL)
 		term->pattern = psprintf("(NOT %s)", term->pattern);
@@ -571,6 +573,7 @@ node_term(const KlusterScope *scope, Expr *expression, KlusterTerm *term)
 bool
 kluster_term(const KlusterScope *scope, Expr *expression, KlusterTerm *term)
 {
+	const char *pattern;
 	int uses = 0;
 
 	check_stack_depth();
@@ -581,7 +584,9 @@ kluster_term(const KlusterScope *scope, Expr *expression, KlusterTerm *term)
 		return false;
 	if (term->pattern == NULL)
 		return true;
-	for (const char *at = strchr(term->pattern, '$'); at != NULL; at = strchr(at + 1, '$'))
+	/* The tests for NaN are not repeated within each other. */
+	pattern = term->unguarded != NULL ? term->unguarded : term->pattern;
+	for (const char *at = strpbrk(pattern, "$@"); at != NULL; at = strpbrk(at + 1, "$@"))
 		uses++;
 	term->size = term->size * uses / Max(list_length(term->operands), 1) +
 				 (int) strlen(term->pattern) / OPERATION_LENGTH;

@@ -12,6 +12,7 @@
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 
+#include "read/expressions/special_terms.h"
 #include "read/expressions/term.h"
 #include "read/shippable.h"
 
@@ -122,7 +123,8 @@ result_of(const Aggref *aggregate, Operand kind, const KlusterTerm *argument, Kl
 			term->most = Min(argument->most * pow(10, ROW_DIGITS), kluster_most_of(aggregate->aggtype));
 			term->scale_pattern = "MAX(#1)";
 			return (argument->form == KLUSTER_INTEGER || argument->form == KLUSTER_DECIMAL) &&
-				   !argument->may_be_infinite && kluster_fits_decimal(argument, ROW_DIGITS);
+				   !argument->may_be_infinite && kluster_fits_decimal(argument, ROW_DIGITS) &&
+				   kluster_sum_with_nan(term, argument);
 		case OPERAND_ORDERED:
 			kluster_take_values(term, argument);
 			return kluster_has_order(&type, aggregate->inputcollid) && !argument->has_scales &&

@@ -41,6 +41,7 @@
 #include "table/dump.h"
 #include "table/keys/overflow.h"
 #include "table/layer.h"
+#include "table/layout/column_layout.h"
 #include "table/part.h"
 #include "table/partition_shard.h"
 #include "table/shown/dumped_table.h"
@@ -345,6 +346,8 @@ without_own_options(Node *node, void *argument)
 		return expression_tree_mutator(node, without_own_options, argument);
 	foreach(cell, kluster_overflow_options())
 		node = without_element(node, lfirst(cell));
+	for (int layout = 1; layout < KLUSTER_LAYOUTS; layout++)
+		node = without_element(node, psprintf(KLUSTER_LAYOUT "=%d", layout));
 	return without_element(node, KLUSTER_LAYERED_OPTION);
 }
 

@@ -16,6 +16,7 @@
 #include "table/keys/overflow.h"
 #include "table/keys/shape_key.h"
 #include "table/layer.h"
+#include "table/layout/pack.h"
 #include "table/shape_change.h"
 #include "table/shape_foreign_key.h"
 #include "table/shape_text.h"
@@ -38,6 +39,7 @@ typedef enum Stage
 	WIDEN_COLUMNS,
 	RENAME_COLUMNS,
 	ADD_COLUMNS,
+	ADD_PACKED,
 	ADD_VIRTUAL_COLUMNS,
 	ADD_KEYS,
 	RENAME_FOR_LAYERS,
@@ -108,6 +110,13 @@ varchar_length(const char *type)
 	return sscanf(type, "varchar(%d)", &length) == 1 ? length : -1;
 }
 
+/* Then the shard knows neither its NOT NULL nor its default. */
+static bool
+is_virtual(const KlusterColumnShape *column)
+{
+	return column->has_layer || kluster_is_packed(column);
+}
+
 static bool
 widens_in_place(const KlusterColumnShape *from, const KlusterColumnShape *to)
 {
@@ -120,7 +129,7 @@ widens_in_place(const KlusterColumnShape *from, const KlusterColumnShape *to)
 bool
 kluster_rewrites_column(const KlusterColumnShape *from, const KlusterColumnShape *to)
 {
-	if (to->has_layer)
+	if (is_virtual(to))
 		return false;
 	return from->not_null != to->not_null ||
 		   (strcmp(from->type, to->type) != 0 && !widens_in_place(from, to));
@@ -145,7 +154,7 @@ is_implicit(const KlusterColumnShape *column)
 bool
 kluster_rewrites_for_column(const KlusterColumnShape *added)
 {
-	return !added->has_layer && takes_no_literal(added->type) && !is_implicit(added);
+	return !is_virtual(added) && takes_no_literal(added->type) && !is_implicit(added);
 }
 
 static void
@@ -161,8 +170,8 @@ change_column(Change *change, const KlusterColumnShape *from, const KlusterColum
 {
 	Clauses *clauses = clauses_of(change, WIDEN_COLUMNS);
 
-	KLUSTER_ASSERT(from->has_layer == to->has_layer);
-	if (to->has_layer || (strcmp(from->type, to->type) == 0 && from->not_null == to->not_null))
+	KLUSTER_ASSERT(from->has_layer == to->has_layer && kluster_is_packed(from) == kluster_is_packed(to));
+	if (is_virtual(to) || (strcmp(from->type, to->type) == 0 && from->not_null == to->not_null))
 	{
 		if (strcmp(from->name, to->name) != 0)
 			rename_both_ways(clauses_of(change, RENAME_COLUMNS), "RENAME COLUMN ", from->name, to->name);
@@ -194,7 +203,7 @@ put_out_of_use(Clauses *clauses, const KlusterColumnShape *column, char *name, b
 {
 	KlusterColumnShape unused = *column;
 
-	if (!column->not_null || column->has_layer)
+	if (!column->not_null || is_virtual(column))
 	{
 		rename_both_ways(clauses, "RENAME COLUMN ", column->name, name);
 		return;
@@ -267,6 +276,20 @@ without_type(const KlusterColumnShape *column)
 																				: literal;
 }
 
+static void
+add_packed(Change *change, const KlusterColumnShape *column)
+{
+	Clauses *clauses = &change->stages[ADD_PACKED];
+
+	if (clauses->now.len == 0 && !kluster_has_pack(change->before))
+	{
+		clause(&clauses->now, "ADD COLUMN " KLUSTER_PACK_TEXT);
+		named_clause(&clauses->back, "DROP COLUMN ", KLUSTER_PACK);
+	}
+	appendStringInfoString(clause(&clauses->now, "ADD COLUMN "), kluster_packed_column_text(column));
+	named_clause(&clauses->back, "DROP COLUMN ", column->name);
+}
+
 /* The default is only for the rows that are there. */
 static void
 add_column(Change *change, const KlusterColumnShape *column)
@@ -277,6 +300,11 @@ add_column(Change *change, const KlusterColumnShape *column)
 	if (column->has_layer)
 	{
 		add_layer(change, NULL, column);
+		return;
+	}
+	if (kluster_is_packed(column))
+	{
+		add_packed(change, column);
 		return;
 	}
 	kluster_append_column_definition(clause(&clauses->now, "ADD COLUMN "), column, column->not_null);
@@ -759,8 +787,8 @@ kluster_shape_change(const KlusterTableShape *before, const KlusterTableShape *a
 			i == DROP_KEY_LOCK || i == ADD_KEY_LOCK ||
 			((i == DROP_KEYS || i == ADD_KEYS) && !change.is_one_step &&
 			 strstr(step->now, "FOREIGN KEY") == NULL && !kluster_rewrites_for_keys(before, after));
-		step->changes_row = i == ADD_COLUMNS || i == ADD_LAYERS || i == ADD_STAMPS || i == DROP_STAMPS ||
-							i == ADD_VIRTUAL_COLUMNS || i == DROP_VIRTUAL_COLUMNS ||
+		step->changes_row = i == ADD_COLUMNS || i == ADD_PACKED || i == ADD_LAYERS || i == ADD_STAMPS ||
+							i == DROP_STAMPS || i == ADD_VIRTUAL_COLUMNS || i == DROP_VIRTUAL_COLUMNS ||
 							(i == RENAME_COLUMNS && change.at_commit.len > 0);
 		step->then = text_or_null(&change.stages[i].then);
 		step->back = text_or_null(&change.stages[i].back);

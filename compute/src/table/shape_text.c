@@ -15,6 +15,7 @@
 #include "table/keys/key_size.h"
 #include "table/keys/overflow.h"
 #include "table/layer.h"
+#include "table/layout/pack.h"
 #include "table/shape_foreign_key.h"
 #include "table/shape_text.h"
 
@@ -202,6 +203,8 @@ kluster_create_table_text(const KlusterTableShape *shape, const char *mark)
 		appendStringInfoString(&out, separator);
 		if (shape->columns[i].has_layer)
 			kluster_append_layer(&out, "", &shape->columns[i], "NULL", true);
+		else if (kluster_is_packed(&shape->columns[i]))
+			appendStringInfoString(&out, kluster_packed_column_text(&shape->columns[i]));
 		else
 			kluster_append_column_definition(&out, &shape->columns[i], shape->columns[i].not_null);
 		separator = ", ";
@@ -209,6 +212,8 @@ kluster_create_table_text(const KlusterTableShape *shape, const char *mark)
 	for (int i = 0; i < shape->column_count; i++)
 		if (shape->columns[i].longest > 0)
 			appendStringInfo(&out, ", %s", kluster_overflow_definition(&shape->columns[i]));
+	if (kluster_has_pack(shape))
+		appendStringInfoString(&out, ", " KLUSTER_PACK_TEXT);
 	if (shape->column_count == 0)
 		appendStringInfoString(&out, ", " KLUSTER_NO_COLUMN_TEXT);
 	append_for_index_columns(&out, stored, kluster_append_index_column);

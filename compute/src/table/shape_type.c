@@ -69,8 +69,8 @@ has_unknown_limit(const KlusterColumnShape *from, const KlusterColumnShape *to)
 
 	if (to->modifier < 0 || (strcmp(to->type, "longtext") != 0 && to->form != KLUSTER_ARRAY))
 		return false;
-	/* Their text is shorter than every varchar that is a longtext in MySQL. */
-	if (to->form == KLUSTER_TEXT &&
+	/* Their text is shorter than every varchar that is a longtext in MySQL for its length. */
+	if (to->form == KLUSTER_TEXT && to->layout == 0 &&
 		(from->form == KLUSTER_INTEGER || from->form == KLUSTER_DECIMAL || from->form == KLUSTER_LABEL))
 		return false;
 	if (from->base_type != to->base_type || from->modifier < 0)
@@ -88,6 +88,9 @@ converts(const KlusterColumnShape *from, const KlusterColumnShape *to)
 		return false;
 	if (strcmp(from->type, to->type) == 0 && from->form == to->form)
 		return keeps(from, to);
+	/* Its sentinels would become values. */
+	if ((from->layout & KLUSTER_WITH_ROOM) != 0)
+		return false;
 	if (is_text(from->base_type, from->form))
 		return keeps_text(from, to);
 	/* In an index, a bytea column has a limited length. MySQL refuses longer values. */

@@ -23,6 +23,7 @@
 
 #include "base/compat.h"
 #include "base/stored_option.h"
+#include "table/keys/key_size.h"
 #include "table/keys/overflow.h"
 #include "table/keys/shape_key.h"
 #include "table/layer.h"
@@ -191,6 +192,9 @@ read_column(KlusterTableShape *shape, Form_pg_attribute attribute)
 	column->modifier = attribute->atttypmod;
 	(void) getBaseTypeAndTypmod(attribute->atttypid, &column->modifier);
 	column->not_null = attribute->attnotnull;
+	column->layout = kluster_column_layout(shape->relid, attribute->attnum);
+	if ((column->layout & KLUSTER_WITH_ROOM) != 0 && kluster_type_with_room(&mapped) != NULL)
+		column->type = kluster_type_with_room(&mapped);
 	column->has_layer = kluster_has_layer(shape->relid, attribute->attnum);
 	if (kluster_is_string(column->form))
 		column->longest = kluster_longest_value(shape->relid, attribute->attnum);
@@ -205,6 +209,8 @@ read_column(KlusterTableShape *shape, Form_pg_attribute attribute)
 const KlusterColumnShape *
 kluster_shape_column(const KlusterTableShape *shape, AttrNumber number)
 {
+	if (number > 0 && number <= shape->column_count && shape->columns[number - 1].number == number)
+		return &shape->columns[number - 1];
 	for (int i = 0; i < shape->column_count; i++)
 		if (shape->columns[i].number == number)
 			return &shape->columns[i];
@@ -218,6 +224,55 @@ kluster_shape_primary(const KlusterTableShape *shape)
 		if (shape->keys[i].primary)
 			return &shape->keys[i];
 	return NULL;
+}
+
+static Bitmapset *
+with_columns(Bitmapset *set, const AttrNumber *columns, int count)
+{
+	for (int i = 0; i < count; i++)
+		set = bms_add_member(set, columns[i]);
+	return set;
+}
+
+Bitmapset *
+kluster_indexed_columns(const KlusterTableShape *shape, bool only_constraints)
+{
+	Bitmapset *set = NULL;
+
+	for (int i = 0; i < shape->key_count; i++)
+	{
+		const KlusterKeyShape *key = &shape->keys[i];
+
+		if (key->unique)
+			set = with_columns(set, key->sources, key->source_count);
+		if (key->unique || !only_constraints)
+			set = with_columns(set, key->columns, key->column_count);
+	}
+	for (int i = 0; i < shape->foreign_key_count; i++)
+		set = with_columns(set, shape->foreign_keys[i].columns, shape->foreign_keys[i].column_count);
+	return set;
+}
+
+/* After the lengths for keys, which must not depend on it: other compute nodes learn the layouts only at the end of a statement. */
+static void
+lengthen_texts(KlusterTableShape *shape)
+{
+	const Bitmapset *in_keys = kluster_indexed_columns(shape, true);
+	Bitmapset *lengthened = NULL;
+
+	for (int i = 0; i < shape->column_count; i++)
+	{
+		KlusterColumnShape *column = &shape->columns[i];
+
+		if ((column->layout & ~KLUSTER_WITH_ROOM) == 0 || bms_is_member(column->number, in_keys) ||
+			strncmp(column->type, "varchar", strlen("varchar")) != 0)
+			continue;
+		column->type = "longtext";
+		lengthened = bms_add_member(lengthened, column->number);
+	}
+	for (int i = 0; lengthened != NULL && i < shape->key_count; i++)
+		if (bms_overlap(with_columns(NULL, shape->keys[i].columns, shape->keys[i].column_count), lengthened))
+			kluster_fit_key(shape, &shape->keys[i], false);
 }
 
 static void
@@ -258,6 +313,7 @@ kluster_read_shape(Oid relid)
 	kluster_read_foreign_keys(shape);
 	kluster_bound_key_columns(shape, RelationGetDescr(relation));
 	kluster_refit_key_columns(shape, relation);
+	lengthen_texts(shape);
 	relation_close(relation, NoLock);
 	check_shape(shape);
 	kluster_check_names(shape);

@@ -16,6 +16,7 @@
 #include "utils/relcache.h"
 
 #include "index/index_column.h"
+#include "table/layout/column_layout.h"
 #include "table/row_stamps.h"
 #include "types/type_map.h"
 
@@ -40,6 +41,7 @@ typedef struct KlusterColumnShape
 	bool not_null;
 	bool has_layer; /* then `type` and `not_null` are only what it would have without one (layer.h) */
 	int longest;	/* the length of its stand-ins, if it has an overflow (keys/overflow.h); otherwise 0 */
+	int layout;		/* layout/column_layout.h */
 	char *initial;	/* MySQL literal for the rows that are there already; NULL: none */
 } KlusterColumnShape;
 
@@ -150,6 +152,9 @@ extern bool kluster_is_computed_key(const KlusterKeyShape *key);
 extern List *kluster_shards_of(const KlusterTableShape *shape);
 
 extern const KlusterColumnShape *kluster_shape_column(const KlusterTableShape *shape, AttrNumber number);
+
+/* The numbers of the columns in the indexes of MySQL; or only in its unique and foreign keys. */
+extern Bitmapset *kluster_indexed_columns(const KlusterTableShape *shape, bool only_constraints);
 
 /* The primary key in MySQL; NULL if that is the hidden key. */
 extern const KlusterKeyShape *kluster_shape_primary(const KlusterTableShape *shape);

@@ -79,6 +79,7 @@ kluster_codec(Oid type, int32 typmod)
 	fmgr_info(function, &codec->output);
 	getTypeInputInfo(written, &function, &codec->io_param);
 	fmgr_info(function, &codec->input);
+	codec->nan_digits = kluster_nan_digits(&codec->mapped);
 	codec->checked_as = owner_of_checks(codec->mapped.type);
 	if (codec->mapped.form == KLUSTER_ARRAY)
 	{
@@ -91,6 +92,17 @@ kluster_codec(Oid type, int32 typmod)
 	if (codec->mapped.form == KLUSTER_OPAQUE && get_typtype(codec->mapped.type) == TYPTYPE_COMPOSITE)
 		codec->row = kluster_row_codec(codec->mapped.type);
 	return codec;
+}
+
+void
+kluster_fit_codec(KlusterCodec *codec, int length)
+{
+	if (length == KLUSTER_NO_ROOM)
+		codec->lacks_room = true;
+	else if (codec->mapped.form == KLUSTER_DECIMAL)
+		codec->nan_digits = length;
+	else
+		codec->longest = length;
 }
 
 /*
@@ -185,17 +197,14 @@ kluster_stable_input(KlusterCodec *codec, char *text)
 }
 
 static void
-refuse_value(KlusterCodec *codec, Datum value)
+refuse_value(KlusterCodec *codec, Datum value, const char *reason, const char *advice)
 {
-	ereport(
-		ERROR,
-		(errcode(codec->mapped.form == KLUSTER_FLOAT || codec->mapped.form == KLUSTER_DECIMAL
-					 ? ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE
-					 : ERRCODE_DATETIME_VALUE_OUT_OF_RANGE),
-		 errmsg("shards cannot store %s %s", format_type_be(codec->mapped.type),
-				OutputFunctionCall(&codec->output, value)),
-		 errdetail(
-			 "MySQL stores only finite numbers, and times from 0001-01-01 until before 9999-12-31 23:59:59.999998.")));
+	ereport(ERROR, (errcode(codec->mapped.form == KLUSTER_FLOAT || codec->mapped.form == KLUSTER_DECIMAL
+								? ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE
+								: ERRCODE_DATETIME_VALUE_OUT_OF_RANGE),
+					errmsg("shards cannot store %s %s", format_type_be(codec->mapped.type),
+						   OutputFunctionCall(&codec->output, value)),
+					errdetail("%s", reason), errhint("%s", advice)));
 }
 
 /* Values that cannot be stored are compared as a moment between the infinite ones and all others. */
@@ -235,12 +244,21 @@ break_down(KlusterForm form, Datum value, struct pg_tm *fields, fsec_t *fraction
 }
 
 static bool
-is_finite_number(KlusterCodec *codec, Datum value)
+is_finite_decimal(Datum value)
 {
-	if (codec->mapped.form == KLUSTER_DECIMAL)
-		return !numeric_is_nan(DatumGetNumeric(value)) && !numeric_is_inf(DatumGetNumeric(value));
-	return codec->mapped.type == FLOAT4OID ? isfinite(DatumGetFloat4(value))
-										   : isfinite(DatumGetFloat8(value));
+	return !numeric_is_nan(DatumGetNumeric(value)) && !numeric_is_inf(DatumGetNumeric(value));
+}
+
+static double
+float_of(const KlusterCodec *codec, Datum value)
+{
+	return codec->mapped.type == FLOAT4OID ? (double) DatumGetFloat4(value) : DatumGetFloat8(value);
+}
+
+static bool
+is_sentinel(double number)
+{
+	return isfinite(number) && !isfinite(kluster_float_stored_as(number));
 }
 
 int64
@@ -280,11 +298,15 @@ append_float(StringInfo out, double number)
 		appendStringInfoString(out, "e0");
 }
 
-/* The moment for infinity or -infinity; NULL for other values. A date has none, because all its values are used. */
+/* The moment for infinity or -infinity; NULL for other values. */
 static const char *
 infinite_moment(KlusterForm form, Datum value)
 {
-	if (form == KLUSTER_DATE || !TIMESTAMP_NOT_FINITE(DatumGetTimestamp(value)))
+	if (form == KLUSTER_DATE)
+		return DATE_IS_NOEND(DatumGetDateADT(value))	 ? KLUSTER_INFINITE_FUTURE
+			   : DATE_IS_NOBEGIN(DatumGetDateADT(value)) ? KLUSTER_INFINITE_PAST
+														 : NULL;
+	if (!TIMESTAMP_NOT_FINITE(DatumGetTimestamp(value)))
 		return NULL;
 	return TIMESTAMP_IS_NOEND(DatumGetTimestamp(value)) ? KLUSTER_INFINITE_FUTURE : KLUSTER_INFINITE_PAST;
 }
@@ -298,21 +320,49 @@ kluster_is_stored_moment(KlusterForm form, Datum value)
 	return infinite_moment(form, value) != NULL || break_down(form, value, &fields, &fraction);
 }
 
+void
+kluster_require_room(KlusterCodec *codec, Datum value)
+{
+	if (codec->lacks_room &&
+		(codec->mapped.form == KLUSTER_DECIMAL ? !is_finite_decimal(value)
+											   : infinite_moment(codec->mapped.form, value) != NULL))
+		refuse_value(
+			codec, value,
+			"The column has no room for it. It was created before extension 1.9, or with kluster.special_values = off.",
+			psprintf("ALTER TABLE ... ALTER column TYPE %s USING coalesce(column) makes room.",
+					 format_type_with_typemod(codec->mapped.type, codec->mapped.typmod)));
+}
+
+static void
+append_decimal(StringInfo out, KlusterCodec *codec, Datum value)
+{
+	kluster_require_room(codec, value);
+	if (is_finite_decimal(value))
+		appendStringInfoString(out, DatumGetCString(DirectFunctionCall1(numeric_out, value)));
+	else if (codec->nan_digits > 0 && numeric_is_nan(DatumGetNumeric(value)))
+		appendStringInfoString(out, kluster_nan_text(codec->nan_digits));
+	else
+		refuse_value(codec, value, "The column needs all 65 digits of MySQL for other values.",
+					 "Give it another precision, or none.");
+}
+
 static void
 append_moment(StringInfo out, KlusterCodec *codec, Datum value)
 {
 	const char *infinite = infinite_moment(codec->mapped.form, value);
-	bool has_all_digits = codec->mapped.typmod < 0 || codec->mapped.typmod >= MAX_TIMESTAMP_PRECISION;
 	struct pg_tm fields;
 	fsec_t fraction;
 
-	if (infinite != NULL && has_all_digits)
+	if (infinite != NULL)
 	{
+		kluster_require_room(codec, value);
 		appendStringInfo(out, "TIMESTAMP'%s'", infinite);
 		return;
 	}
 	if (!break_down(codec->mapped.form, value, &fields, &fraction))
-		refuse_value(codec, value);
+		refuse_value(codec, value,
+					 "MySQL stores only times from 0001-01-01 until before 9999-12-31 23:59:59.999998.",
+					 "Use infinity or -infinity.");
 	if (codec->mapped.form == KLUSTER_DATE)
 		appendStringInfo(out, "DATE'%04d-%02d-%02d'", fields.tm_year, fields.tm_mon, fields.tm_mday);
 	else
@@ -441,15 +491,13 @@ kluster_append_value(StringInfo out, KlusterCodec *codec, Datum value)
 			append_integer(out, codec->mapped.type, value);
 			return;
 		case KLUSTER_FLOAT:
-			if (!is_finite_number(codec, value))
-				refuse_value(codec, value);
-			append_float(out, codec->mapped.type == FLOAT4OID ? (double) DatumGetFloat4(value)
-															  : DatumGetFloat8(value));
+			if (is_sentinel(float_of(codec, value)))
+				refuse_value(codec, value, "They store NaN or an infinity as this number.",
+							 "Round the number.");
+			append_float(out, kluster_stored_float(float_of(codec, value)));
 			return;
 		case KLUSTER_DECIMAL:
-			if (!is_finite_number(codec, value))
-				refuse_value(codec, value);
-			appendStringInfoString(out, DatumGetCString(DirectFunctionCall1(numeric_out, value)));
+			append_decimal(out, codec, value);
 			return;
 		case KLUSTER_TEXT:
 			if (codec->mapped.type == NAMEOID)
@@ -512,9 +560,9 @@ kluster_is_comparand(KlusterCodec *codec, Datum value)
 	switch (codec->mapped.form)
 	{
 		case KLUSTER_FLOAT:
-			return is_finite_number(codec, value);
+			return !is_sentinel(float_of(codec, value));
 		case KLUSTER_DECIMAL:
-			return !is_finite_number(codec, value) || is_short_number(value);
+			return !is_finite_decimal(value) || is_short_number(value);
 		case KLUSTER_ARRAY:
 		case KLUSTER_OPAQUE:
 			return false;
@@ -564,6 +612,24 @@ append_long_number(StringInfo out, Datum value)
 	return true;
 }
 
+/* Beside a term that can be NaN. False for a number that is as short as its other values. */
+static bool
+append_beside_nan(StringInfo out, KlusterCodec *codec, Datum value)
+{
+	const char *text = DatumGetCString(DirectFunctionCall1(numeric_out, value));
+	bool is_negative = text[0] == '-';
+
+	if (numeric_is_nan(DatumGetNumeric(value)))
+		appendStringInfoString(out, kluster_nan_text(codec->nan_digits));
+	else if (is_finite_decimal(value) &&
+			 ((int) strcspn(text + is_negative, ".") < codec->nan_digits ||
+			  ((int) strcspn(text + is_negative, ".") == codec->nan_digits && text[is_negative] < '5')))
+		return false;
+	else
+		appendStringInfo(out, "%s%s", is_negative ? "-" : "", kluster_round_number('5', codec->nan_digits));
+	return true;
+}
+
 void
 kluster_append_comparand(StringInfo out, KlusterCodec *codec, Datum value)
 {
@@ -571,6 +637,8 @@ kluster_append_comparand(StringInfo out, KlusterCodec *codec, Datum value)
 	struct pg_tm fields;
 	fsec_t fraction;
 
+	if (codec->nan_digits > 0 && append_beside_nan(out, codec, value))
+		return;
 	if (!kluster_is_comparand(codec, value))
 	{
 		if (codec->mapped.form == KLUSTER_DECIMAL && append_long_number(out, value))
@@ -582,7 +650,7 @@ kluster_append_comparand(StringInfo out, KlusterCodec *codec, Datum value)
 	switch (codec->mapped.form)
 	{
 		case KLUSTER_DECIMAL:
-			if (is_finite_number(codec, value))
+			if (is_finite_decimal(value))
 				break;
 			appendStringInfoString(out, is_below_all(codec, value) ? "-1e300" : "1e300");
 			return;
@@ -642,6 +710,10 @@ two_digits(const char *text)
 static Datum
 read_date(const char *text)
 {
+	if (text[0] == '9' && strcmp(text, KLUSTER_INFINITE_FUTURE) == 0)
+		return DateADTGetDatum(DATEVAL_NOEND);
+	if (text[0] == '0' && strcmp(text, KLUSTER_INFINITE_PAST) == 0)
+		return DateADTGetDatum(DATEVAL_NOBEGIN);
 	return DateADTGetDatum(
 		date2j(two_digits(text) * 100 + two_digits(text + 2), two_digits(text + 5), two_digits(text + 8)) -
 		POSTGRES_EPOCH_JDATE);
@@ -740,6 +812,17 @@ read_padded(KlusterCodec *codec, char *text, unsigned long length)
 }
 
 static Datum
+read_float(KlusterCodec *codec, char *text, unsigned long length)
+{
+	bool is_huge = length > strlen("308") && strcmp(text + length - strlen("308"), "308") == 0;
+	double number = is_huge ? kluster_float_stored_as(strtod(text, NULL)) : 0;
+
+	if (isfinite(number))
+		return read_text(codec, text);
+	return codec->mapped.type == FLOAT4OID ? Float4GetDatum((float4) number) : Float8GetDatum(number);
+}
+
+static Datum
 read_uuid(const char *bytes, unsigned long length)
 {
 	pg_uuid_t *uuid = palloc0(sizeof(pg_uuid_t));
@@ -785,11 +868,12 @@ kluster_read_value(KlusterCodec *codec, char *text, unsigned long length)
 				return ObjectIdGetDatum(kluster_value_stored_as(codec->mapped.type, text));
 			break;
 		case KLUSTER_DECIMAL:
-			return kluster_read_decimal(text, codec->mapped.typmod);
+			return kluster_read_decimal(kluster_is_nan_text(text, codec->nan_digits) ? "NaN" : text,
+										codec->mapped.typmod);
 		case KLUSTER_PADDED:
 			return read_padded(codec, text, length);
 		case KLUSTER_FLOAT:
-			break;
+			return read_float(codec, text, length);
 	}
 	return read_text(codec, text);
 }

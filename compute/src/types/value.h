@@ -9,11 +9,7 @@
 #include "fmgr.h"
 #include "lib/stringinfo.h"
 
-#include "types/type_map.h"
-
-/* How infinity and -infinity are stored: as the last and the first moment of MySQL, where the year 0 exists. */
-#define KLUSTER_INFINITE_FUTURE "9999-12-31 23:59:59.999999"
-#define KLUSTER_INFINITE_PAST "0000-01-01 00:00:00.000000"
+#include "types/special_value.h"
 
 /* Everything needed to read and write values of one type. */
 typedef struct KlusterCodec
@@ -22,8 +18,10 @@ typedef struct KlusterCodec
 	FmgrInfo output;
 	FmgrInfo input;
 	Oid io_param;
-	Oid checked_as; /* the role that runs the input function; InvalidOid: the current one */
-	int longest;	/* longer values are written as stand-ins (stand_in.h); 0: none are */
+	Oid checked_as;	 /* the role that runs the input function; InvalidOid: the current one */
+	int longest;	 /* longer values are written as stand-ins (stand_in.h); 0: none are */
+	int nan_digits;	 /* of the sentinel of a decimal; 0: it has none */
+	bool lacks_room; /* for sentinels */
 	/* For arrays only. */
 	struct KlusterCodec *element;
 	int16 element_length;
@@ -38,9 +36,18 @@ extern KlusterCodec *kluster_codec(Oid type, int32 typmod);
 
 /*
  * Appends a value as a MySQL literal with the type of its column. Raises an error if MySQL cannot store it
- * (infinite numbers and dates, times before the year 1 or after 9999).
+ * (such as times before the year 1 or after 9999).
  */
 extern void kluster_append_value(StringInfo out, KlusterCodec *codec, Datum value);
+
+/* Raises the error of that function if the value needs a sentinel for which the codec lacks room. */
+extern void kluster_require_room(KlusterCodec *codec, Datum value);
+
+/* Stands for the length of a column that lacks room for sentinels. */
+#define KLUSTER_NO_ROOM (-1)
+
+/* Makes it write values for a column or term with this length: that of its stand-ins, or the digits of its NaN. */
+extern void kluster_fit_codec(KlusterCodec *codec, int length);
 
 /* For a codec with `longest`: appends the value if the function above appends a stand-in, and otherwise NULL. */
 extern void kluster_append_overflow(StringInfo out, KlusterCodec *codec, Datum value);
@@ -63,7 +70,7 @@ extern bool kluster_is_stored_moment(KlusterForm form, Datum value);
 /* The number of an integer, an oid or an amount of money. */
 extern int64 kluster_integer(Oid type, Datum value);
 
-/* Is there such a literal? Not for infinite floats and very long numbers. */
+/* Is there such a literal? Not for very long numbers, and for the floats that are sentinels. */
 extern bool kluster_is_comparand(KlusterCodec *codec, Datum value);
 
 /* Converts a field of a result row; `text` must end with a zero byte. */

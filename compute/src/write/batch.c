@@ -99,19 +99,19 @@ kluster_changed_columns(const KlusterModify *modify, HeapTuple before, TupleTabl
 	TupleDesc description = RelationGetDescr(modify->relation);
 	Datum *values = palloc(sizeof(Datum) * (description->natts + 1));
 	bool *nulls = palloc(sizeof(bool) * (description->natts + 1));
+	const Bitmapset *stored = kluster_stored_attributes(modify->columns);
 	Bitmapset *changed = NULL;
-	const ListCell *cell;
 
 	heap_deform_tuple(before, description, values, nulls);
 	slot_getallattrs(after);
-	foreach(cell, modify->columns)
+	for (int number = -1; (number = bms_next_member(stored, number)) >= 0;)
 	{
-		int i = ((const KlusterWrittenColumn *) lfirst(cell))->attribute - 1;
+		int i = number - 1;
 
-		if (i >= 0 && (nulls[i] != after->tts_isnull[i] ||
-					   (!nulls[i] && !datum_image_eq(values[i], after->tts_values[i],
-													 TupleDescAttr(description, i)->attbyval,
-													 TupleDescAttr(description, i)->attlen))))
+		if (nulls[i] != after->tts_isnull[i] ||
+			(!nulls[i] &&
+			 !datum_image_eq(values[i], after->tts_values[i], TupleDescAttr(description, i)->attbyval,
+							 TupleDescAttr(description, i)->attlen)))
 			changed = bms_add_member(changed, i + 1);
 	}
 	return changed;

@@ -20,8 +20,11 @@
 #include "utils/partcache.h"
 #include "utils/rel.h"
 
+#include "read/expressions/special_terms.h"
 #include "read/locking/lock_plan.h"
+#include "remote/connections/computed_error.h"
 #include "table/keys/overflow.h"
+#include "table/layout/column_layout.h"
 #include "table/table_keys.h"
 #include "write/changed_rows.h"
 #include "write/sending/deferral.h"
@@ -91,6 +94,14 @@ scan_below(ModifyTable *plan, Index table, int subplan)
 	return (ForeignScan *) below;
 }
 
+static int
+nan_digits_of(Relids own, const void *expression)
+{
+	KlusterScope scope = {.own = own};
+
+	return kluster_nan_digits_of(&scope, unconstify(void *, expression));
+}
+
 static bool
 is_own_column(Relids own, Expr *expression, const Var *column)
 {
@@ -140,7 +151,8 @@ is_simple_sum(Relids own, Expr *expression, const Var *column)
 	foreach(cell, operation->args)
 		if (!kluster_ships(own, lfirst(cell), &form) ||
 			(form != KLUSTER_INTEGER && form != KLUSTER_DECIMAL) ||
-			(!IsA(lfirst(cell), Var) && !kluster_is_value(own, lfirst(cell))))
+			(!kluster_is_value(own, lfirst(cell)) &&
+			 (!IsA(lfirst(cell), Var) || nan_digits_of(own, lfirst(cell)) != nan_digits_of(own, column))))
 			return false;
 	return true;
 }
@@ -158,16 +170,23 @@ is_computable(Relids own, Expr *expression, Relation relation, const Var *column
 		   kluster_type_of(column->vartype, column->vartypmod, &stored) &&
 		   (stored.form == KLUSTER_INTEGER || stored.form == KLUSTER_DECIMAL ||
 			stored.form == KLUSTER_BOOLEAN) &&
-		   kluster_ships_assignment(own, expression);
+		   kluster_ships_assignment(own, expression) &&
+		   (kluster_nan_digits(&stored) > 0 || nan_digits_of(own, expression) == 0);
 }
 
 static bool
 is_assignable(Relids own, Expr *expression, Relation relation, const Var *column)
 {
+	Oid relid = RelationGetRelid(relation);
+
+	if ((kluster_column_layout(relid, column->varattno) & KLUSTER_PACKED) != 0)
+		return false;
 	if (kluster_is_value(own, expression))
 		return getBaseType(exprType((Node *) expression)) == getBaseType(column->vartype);
-	return is_own_column(own, expression, column) || is_simple_sum(own, expression, column) ||
-		   is_computable(own, expression, relation, column);
+	if (is_own_column(own, expression, column))
+		return !kluster_lacks_room(relid, column->varattno) ||
+			   kluster_lacks_room(relid, ((Var *) expression)->varattno);
+	return is_simple_sum(own, expression, column) || is_computable(own, expression, relation, column);
 }
 
 /*
@@ -282,22 +301,58 @@ all_assignable(PlannerInfo *root, Relation relation, Index table, List *targets,
 		   may_assign_keys(relation, columns, values, is_one_row);
 }
 
-static void
-deparse_value(KlusterDeparse *deparse, Expr *expression, const Var *column)
+/* `?` stands for the sum, `!` for a column in it. The sign before the sum is for remote/connections/template.c. */
+static const char *
+sum_pattern(const Var *column, int nan_digits)
 {
-	StringInfo sql = &deparse->out->sql;
-	OpExpr *operation = (OpExpr *) without_rounding(expression, column);
+	int scale = kluster_scale_of(column->vartypmod);
 
+	if (nan_digits == 0)
+		return "?";
+	/* The MySQL column is too wide to notice an overflow. Only NaN makes a sum as large as the second limit. */
+	return psprintf(
+		"IF(ABS(ROUND((+?), %d)) < %s AND ! <> %s, (+?), IF((+?) IS NULL, NULL, IF(! = %s OR ABS((+?)) > %s, %s, %s)))",
+		scale, kluster_round_number('1', kluster_precision_of(column->vartypmod) - scale + 1),
+		kluster_nan_text(nan_digits), kluster_nan_text(nan_digits), kluster_round_number('7', nan_digits),
+		kluster_nan_text(nan_digits), kluster_failing(KLUSTER_FIELD_OVERFLOW, "(! = 0)"));
+}
+
+static void
+deparse_sum(KlusterDeparse *deparse, const OpExpr *sum, const Var *column, int nan_digits)
+{
+	for (const char *at = sum_pattern(column, nan_digits); *at != '\0'; at++)
+		if (*at == '?')
+		{
+			kluster_deparse_with_nan(deparse, linitial(sum->args), nan_digits);
+			appendStringInfo(&deparse->out->sql, " %s ", get_opname(sum->opno));
+			kluster_deparse_with_nan(deparse, lsecond(sum->args), nan_digits);
+		}
+		else if (*at == '!')
+			kluster_deparse_expression(deparse,
+									   list_nth(sum->args,
+												kluster_is_value(deparse->own, linitial(sum->args)) ? 1 : 0));
+		else
+			appendStringInfoChar(&deparse->out->sql, *at);
+}
+
+static void
+deparse_value(KlusterDeparse *deparse, Expr *expression, Oid relid, const Var *column)
+{
+	int nan_digits = nan_digits_of(deparse->own, column);
+
+	deparse->out->longest = kluster_longest_value(relid, column->varattno);
 	if (kluster_is_value(deparse->own, expression))
-		kluster_deparse_hole(deparse, KLUSTER_HOLE_STORED, expression, column->vartype, column->vartypmod);
-	else if (!is_simple_sum(deparse->own, expression, column))
-		kluster_deparse_expression(deparse, expression);
-	else
 	{
-		kluster_deparse_expression(deparse, linitial(operation->args));
-		appendStringInfo(sql, " %s ", get_opname(operation->opno));
-		kluster_deparse_expression(deparse, lsecond(operation->args));
+		deparse->out->longest = kluster_lacks_room(relid, column->varattno)
+									? KLUSTER_NO_ROOM
+									: Max(deparse->out->longest, nan_digits);
+		kluster_deparse_hole(deparse, KLUSTER_HOLE_STORED, expression, column->vartype, column->vartypmod);
 	}
+	else if (is_simple_sum(deparse->own, expression, column))
+		deparse_sum(deparse, (OpExpr *) without_rounding(expression, column), column, nan_digits);
+	else
+		kluster_deparse_with_nan(deparse, expression, nan_digits);
+	deparse->out->longest = 0;
 }
 
 /* Returns DIRECT_HOLES. */
@@ -322,9 +377,7 @@ deparse_assignments(KlusterDeparse *deparse, Relation relation, Index table, Lis
 		appendStringInfoString(&deparse->out->sql, " = ");
 		holes =
 			lappend_int(holes, kluster_is_value(deparse->own, value) ? list_length(deparse->out->holes) : -1);
-		deparse->out->longest = kluster_longest_value(RelationGetRelid(relation), number);
-		deparse_value(deparse, value, column_var(relation, table, number));
-		deparse->out->longest = 0;
+		deparse_value(deparse, value, RelationGetRelid(relation), column_var(relation, table, number));
 		kluster_end_assignment(&deparse->out->sql, written);
 	}
 	return holes;

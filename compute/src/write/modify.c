@@ -89,13 +89,12 @@ kluster_plan_modify(PlannerInfo *root, ModifyTable *plan, Index table, int subpl
 static List *
 begin_written_keys(const KlusterModify *modify)
 {
-	AttrNumber *attributes = palloc(sizeof(AttrNumber) * (list_length(modify->columns) + 1));
+	const Bitmapset *stored = kluster_stored_attributes(modify->columns);
+	AttrNumber *attributes = palloc(sizeof(AttrNumber) * (bms_num_members(stored) + 1));
 	int count = 0;
-	ListCell *cell;
 
-	foreach(cell, modify->columns)
-		if (((KlusterWrittenColumn *) lfirst(cell))->attribute != 0)
-			attributes[count++] = ((KlusterWrittenColumn *) lfirst(cell))->attribute;
+	for (int number = -1; (number = bms_next_member(stored, number)) >= 0;)
+		attributes[count++] = (AttrNumber) number;
 	return kluster_begin_written_keys(modify->relation, attributes, count);
 }
 

@@ -9,6 +9,7 @@
 #include "index/virtual_key.h"
 #include "table/keys/overflow.h"
 #include "table/layer.h"
+#include "table/layout/pack.h"
 #include "write/written_column.h"
 
 static KlusterWrittenColumn *
@@ -60,6 +61,43 @@ for_indexes(const List *index_columns, EState *estate)
 	return columns;
 }
 
+/* Puts the pack in the place of the packed columns. */
+static List *
+with_pack(List *columns, Relation relation, bool is_update)
+{
+	KlusterWrittenColumn pack = {.name = KLUSTER_PACK, .is_update = is_update};
+	ListCell *cell;
+
+	foreach(cell, columns)
+	{
+		KlusterWrittenColumn *column = lfirst(cell);
+
+		if (column->attribute == 0 ||
+			(kluster_column_layout(RelationGetRelid(relation), column->attribute) & KLUSTER_PACKED) == 0)
+			continue;
+		pack.packed = lappend(pack.packed, column);
+		columns = foreach_delete_current(columns, cell);
+	}
+	pack.sources = kluster_stored_attributes(pack.packed);
+	return pack.packed == NIL ? columns : lappend(columns, memcpy(palloc(sizeof(pack)), &pack, sizeof(pack)));
+}
+
+Bitmapset *
+kluster_stored_attributes(const List *columns)
+{
+	Bitmapset *attributes = NULL;
+	const ListCell *cell;
+
+	foreach(cell, columns)
+	{
+		const KlusterWrittenColumn *column = lfirst(cell);
+
+		if (column->attribute != 0 || column->packed != NIL)
+			attributes = bms_add_members(attributes, column->sources);
+	}
+	return attributes;
+}
+
 List *
 kluster_inserted_columns(Relation relation, EState *estate)
 {
@@ -70,7 +108,8 @@ kluster_inserted_columns(Relation relation, EState *estate)
 			columns = lappend(columns, own_column(relation, number));
 	for (int i = 0, count = list_length(columns); i < count; i++)
 		columns = with_overflow(columns, list_nth(columns, i), relation);
-	return list_concat(columns, for_indexes(kluster_index_columns(relation), estate));
+	return list_concat(with_pack(columns, relation, false),
+					   for_indexes(kluster_index_columns(relation), estate));
 }
 
 List *
@@ -92,7 +131,26 @@ kluster_updated_columns(Relation relation, const Bitmapset *assigned, EState *es
 
 	for (int number = -1; (number = bms_next_member(assigned, number)) >= 0;)
 		columns = lappend(columns, own_column(relation, (AttrNumber) number));
-	return list_concat(columns, kluster_derived_columns(relation, assigned, estate));
+	return list_concat(with_pack(columns, relation, true),
+					   kluster_derived_columns(relation, assigned, estate));
+}
+
+static void
+append_pack(StringInfo out, const KlusterWrittenColumn *pack, TupleTableSlot *row)
+{
+	KlusterPacking packing = {out, pack->is_update};
+	StringInfo literal = makeStringInfo();
+	const ListCell *cell;
+
+	kluster_begin_packing(&packing, row->tts_tupleDescriptor->natts);
+	foreach(cell, pack->packed)
+	{
+		resetStringInfo(literal);
+		kluster_append_written(literal, lfirst(cell), row);
+		kluster_add_to_pack(&packing, ((const KlusterWrittenColumn *) lfirst(cell))->attribute,
+							literal->data);
+	}
+	kluster_end_packing(&packing);
 }
 
 void
@@ -101,6 +159,11 @@ kluster_append_written(StringInfo out, const KlusterWrittenColumn *column, Tuple
 	bool is_null;
 	Datum value;
 
+	if (column->packed != NIL)
+	{
+		append_pack(out, column, row);
+		return;
+	}
 	if (column->writer != NULL)
 	{
 		kluster_append_index_entry(out, column->writer, row);

@@ -244,7 +244,7 @@ add_key(Relation relation, const KlusterForeignKeyEntry *entry, bool suits_shard
 	constraint = kluster_create_foreign_key_entry(relation, entry);
 	kluster_invalidate_linked_tables(constraint);
 	if (suits_shard && kluster_are_on_one_shard(relation, referenced) && kluster_is_shard_key(entry->index) &&
-		!kluster_lacks_room(relation, constraint) && !kluster_would_delay(constraint) &&
+		!kluster_lacks_room_for_key(relation, constraint) && !kluster_would_delay(constraint) &&
 		!kluster_would_lock_out(relation, constraint))
 		kluster_review_keys(RelationGetRelid(relation));
 	else

@@ -26,6 +26,7 @@
 #include "definitions/tables/ddl_track.h"
 #include "table/compute_key.h"
 #include "table/keys/key_form.h"
+#include "table/layout/pack.h"
 #include "table/shape_cascade.h"
 #include "table/shape_foreign_key.h"
 #include "table/table_shape.h"
@@ -74,7 +75,8 @@ lacks_index(Oid relid, Oid constraint)
 	const KlusterForeignKeyShape *key = kluster_shape_foreign_key(shape, constraint);
 
 	for (int i = 0; i < key->column_count; i++)
-		if (kluster_shape_column(shape, key->columns[i])->has_layer)
+		if (kluster_shape_column(shape, key->columns[i])->has_layer ||
+			kluster_is_packed(kluster_shape_column(shape, key->columns[i])))
 			return true;
 	return kluster_needs_index(shape, key);
 }
@@ -161,7 +163,7 @@ kluster_postpones_index(Relation relation, const KlusterForeignKeyEntry *key)
 }
 
 bool
-kluster_lacks_room(Relation relation, Oid constraint)
+kluster_lacks_room_for_key(Relation relation, Oid constraint)
 {
 	char *decision = psprintf("no room for %s of %s", get_constraint_name(constraint),
 							  kluster_quoted_name(RelationGetRelid(relation)));

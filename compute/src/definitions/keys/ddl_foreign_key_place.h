@@ -35,7 +35,7 @@ extern bool kluster_would_delay(Oid constraint);
 extern bool kluster_postpones_index(Relation relation, const KlusterForeignKeyEntry *key);
 
 /* Is it a new key whose columns do not fit into an index of the shard? */
-extern bool kluster_lacks_room(Relation relation, Oid constraint);
+extern bool kluster_lacks_room_for_key(Relation relation, Oid constraint);
 
 /*
  * Is it a deferrable key of a new table, to a table that this transaction has used? For the shard's key, the transaction would lock

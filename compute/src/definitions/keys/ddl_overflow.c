@@ -331,6 +331,14 @@ can_all_agree(const List *columns, int longest)
 	return true;
 }
 
+static bool
+take_over(const KlusterForeignKeyEntry *key)
+{
+	kluster_take_over_key(key->constraint);
+	kluster_decide_compute_key(key->constraint);
+	return true;
+}
+
 /* Returns whether something has changed. */
 static bool
 review_pair(const KlusterForeignKeyEntry *key, int part)
@@ -341,6 +349,10 @@ review_pair(const KlusterForeignKeyEntry *key, int part)
 	int longest;
 	ListCell *cell;
 
+	/* InnoDB wants the same type on both sides. */
+	if (kluster_lacks_room(key->relid, key->columns[part]) !=
+		kluster_lacks_room(key->referenced, key->referenced_columns[part]))
+		return take_over(key);
 	if (own == referenced ||
 		(own == 0 && agrees_with(read_column(key->relid, key->columns[part])->now, referenced)) ||
 		(referenced == 0 &&
@@ -349,11 +361,7 @@ review_pair(const KlusterForeignKeyEntry *key, int part)
 	columns = connected_columns(read_column(key->relid, key->columns[part]));
 	longest = shortest_of(columns, INT_MAX);
 	if (!can_all_agree(columns, longest))
-	{
-		kluster_take_over_key(key->constraint);
-		kluster_decide_compute_key(key->constraint);
-		return true;
-	}
+		return take_over(key);
 	foreach(cell, columns)
 		if (!agrees_with(((Column *) lfirst(cell))->now, longest))
 			set_longest(lfirst(cell), longest);

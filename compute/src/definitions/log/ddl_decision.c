@@ -27,7 +27,9 @@
 #include "table/foreign_key_entry.h"
 #include "table/keys/overflow.h"
 #include "table/layer.h"
+#include "table/layout/column_layout.h"
 #include "table/options.h"
+#include "table/table_shape.h"
 
 /* Each is followed by the qualified name of a table or a column. */
 #define REWRITTEN "rewritten "
@@ -36,6 +38,9 @@
 
 /* The name of a column is followed by a dot and the length. */
 #define OVERFLOW_OF "overflow of "
+
+/* Followed by kluster_layout_text(), a colon and the names of its tables, all separated by dots. */
+#define LAYOUT_OF "layout "
 
 /* Followed by the names of a table and of its foreign key. */
 #define COMPUTE_KEY "compute key "
@@ -48,6 +53,9 @@ static List *decisions = NIL;
 /* ObjectAddresses of columns and foreign keys. Their decisions get names at the end of the statement, which may still rename them. */
 static List *unnamed = NIL;
 
+/* The same for the OIDs of tables with other layouts. */
+static List *laid_out = NIL;
+
 void
 kluster_forget_decisions(void)
 {
@@ -55,6 +63,7 @@ kluster_forget_decisions(void)
 		context = AllocSetContextCreate(TopMemoryContext, "kluster decisions", ALLOCSET_SMALL_SIZES);
 	MemoryContextReset(context);
 	decisions = NIL;
+	laid_out = NIL;
 	unnamed = NIL;
 }
 
@@ -183,11 +192,39 @@ name_decisions(void)
 	unnamed = NIL;
 }
 
+/* Partitions follow each other, and share one decision. */
+static void
+name_layouts(void)
+{
+	StringInfo decision = makeStringInfo();
+	ListCell *cell;
+
+	foreach(cell, laid_out)
+	{
+		const char *beginning;
+
+		if (!kluster_is_sharded(lfirst_oid(cell)))
+			continue;
+		beginning = psprintf(LAYOUT_OF "%s:", kluster_layout_text(lfirst_oid(cell)));
+		if (decision->len > 0 && strncmp(decision->data, beginning, strlen(beginning)) != 0)
+		{
+			kluster_decide(decision->data);
+			resetStringInfo(decision);
+		}
+		appendStringInfo(decision, "%s%s", decision->len == 0 ? beginning : ".",
+						 kluster_quoted_name(lfirst_oid(cell)));
+	}
+	if (decision->len > 0)
+		kluster_decide(decision->data);
+	laid_out = NIL;
+}
+
 /* In hexadecimal, because decisions contain names. */
 const char *
 kluster_with_decisions(const char *settings)
 {
 	name_decisions();
+	name_layouts();
 	for (int i = list_length(decisions) - 1; i >= 0; i--)
 	{
 		const char *decision = strVal(list_nth(decisions, i));
@@ -227,6 +264,15 @@ kluster_decide_overflow(Oid relid, AttrNumber number, int longest)
 {
 	set_overflow(relid, number, longest);
 	decide_later(RelationRelationId, relid, number);
+}
+
+void
+kluster_decide_layouts(Oid relid)
+{
+	MemoryContext caller = MemoryContextSwitchTo(context);
+
+	laid_out = list_append_unique_oid(laid_out, relid);
+	MemoryContextSwitchTo(caller);
 }
 
 void
@@ -300,6 +346,19 @@ kluster_decided_compute_keys(void)
 	return keys;
 }
 
+/* `text`: what follows LAYOUT_OF. */
+static void
+apply_layouts(const char *text)
+{
+	const char *layouts = pnstrdup(text, strcspn(text, ":"));
+	const List *names = decided_names(text + strlen(layouts), ":");
+
+	for (int i = 0; i + 1 < list_length(names); i += 2)
+		kluster_set_layouts(RangeVarGetRelid(makeRangeVar(list_nth(names, i), list_nth(names, i + 1), -1),
+											 AccessExclusiveLock, false),
+							layouts);
+}
+
 void
 kluster_apply_decisions(void)
 {
@@ -319,5 +378,7 @@ kluster_apply_decisions(void)
 			kluster_set_layer(relid, get_attnum(relid, llast(names)), false);
 		else if (OidIsValid(relid = decided_table(decision, OVERFLOW_OF, &names)))
 			set_overflow(relid, get_attnum(relid, lthird(names)), atoi(llast(names)));
+		else if (behind(decision, LAYOUT_OF, false) != NULL)
+			apply_layouts(behind(decision, LAYOUT_OF, false));
 	}
 }

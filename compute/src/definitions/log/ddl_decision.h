@@ -50,6 +50,9 @@ extern void kluster_read_decision(const char *value);
 /* Adds or removes the layer of a column (table/layer.h): on this compute node now, and on the others with the entry. */
 extern void kluster_decide_layer(Oid relid, AttrNumber number, bool has_layer);
 
+/* Gives the other compute nodes the layouts that the columns of a table have at the end of the statement. */
+extern void kluster_decide_layouts(Oid relid);
+
 /* The same for the length of a column's stand-ins (table/keys/overflow.h); 0 removes its overflow. */
 extern void kluster_decide_overflow(Oid relid, AttrNumber number, int longest);
 

@@ -25,6 +25,7 @@
 #include "definitions/sequences/sequence_session.h"
 #include "definitions/tables/ddl_autocommit.h"
 #include "definitions/tables/ddl_layer.h"
+#include "definitions/tables/ddl_layout.h"
 #include "definitions/tables/ddl_moving.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_shards.h"
@@ -421,7 +422,8 @@ is_outgrown(const KlusterTableShape *before)
 {
 	const KlusterTableShape *after = kluster_read_shape(before->relid);
 
-	return kluster_outgrows_layers(before, after) || kluster_changes_stand_ins(before, after);
+	return kluster_outgrows_layers(before, after) || kluster_changes_layout(before, after) ||
+		   kluster_changes_stand_ins(before, after);
 }
 
 void

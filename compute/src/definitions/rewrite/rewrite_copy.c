@@ -19,6 +19,7 @@
 #include "remote/statements/succession.h"
 #include "table/keys/key_size.h"
 #include "table/keys/overflow.h"
+#include "table/layout/pack.h"
 #include "table/shape_foreign_key.h"
 #include "table/shape_text.h"
 
@@ -244,12 +245,16 @@ kluster_begin_copy_insert(StringInfo sql, const KlusterRewrite *rewrite)
 	{
 		const KlusterColumnShape *column = ((const KlusterTarget *) lfirst(cell))->column;
 
+		if (kluster_is_packed(column))
+			continue;
 		appendStringInfoChar(sql, separator);
 		kluster_append_identifier(sql, column->name);
 		if (column->longest > 0)
 			appendStringInfo(sql, ",`%s`", kluster_overflow_part(column->number));
 		separator = ',';
 	}
+	if (kluster_has_pack(rewrite->after))
+		appendStringInfo(sql, "%c`" KLUSTER_PACK "`", separator);
 	foreach(cell, kluster_without_virtual(rewrite->after->index_columns))
 		appendStringInfo(sql, ",`%s`", ((const KlusterIndexColumn *) lfirst(cell))->name);
 	if (kluster_copies_stamps(rewrite))

@@ -31,6 +31,7 @@
 #include "definitions/rewrite/rewrite_plan.h"
 #include "definitions/tables/ddl_alter_step.h"
 #include "definitions/tables/ddl_layer.h"
+#include "definitions/tables/ddl_layout.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_value.h"
 #include "index/virtual_key.h"
@@ -47,7 +48,8 @@ has_long_default(Relation relation, const KlusterColumnShape *added)
 {
 	const char *literal = added->longest == 0
 							  ? NULL
-							  : kluster_constant_literal(kluster_column_default(relation, added->number));
+							  : kluster_constant_literal(kluster_column_default(relation, added->number),
+														 RelationGetRelid(relation), added->number);
 
 	return literal != NULL && strlen(literal) > (size_t) added->longest;
 }
@@ -111,7 +113,8 @@ need_of(Relation relation, const KlusterTableShape *before, const KlusterTableSh
 {
 	KlusterNeed need = KLUSTER_NEVER;
 
-	if (kluster_outgrows_layers(before, after) || kluster_changes_stand_ins(before, after))
+	if (kluster_outgrows_layers(before, after) || kluster_changes_layout(before, after) ||
+		kluster_changes_stand_ins(before, after))
 		return KLUSTER_ALWAYS;
 	if (!have_same_columns(kluster_shape_primary(before), kluster_shape_primary(after)) ||
 		kluster_rewrites_for_keys(before, after) || adds_index_columns(before, after) ||
@@ -181,7 +184,8 @@ keeps_literals(const KlusterRewrite *rewrite, AttrNumber number)
 	const KlusterColumnShape *from = kluster_shape_column(rewrite->before, number);
 	const KlusterColumnShape *to = kluster_shape_column(rewrite->after, number);
 
-	if (from == NULL || from->form != to->form || from->longest != to->longest)
+	if (from == NULL || from->form != to->form || from->longest != to->longest ||
+		((from->layout & KLUSTER_WITH_ROOM) != 0 && strcmp(from->type, to->type) != 0))
 		return false;
 	return retyping == NULL || kluster_keeps_values(retyping);
 }
@@ -386,6 +390,7 @@ make_target(Oid relid, const KlusterColumnShape *column)
 	target->label = get_attname(relid, column->number, false);
 	target->codec = kluster_codec(column->base_type, column->modifier);
 	target->codec->longest = column->longest;
+	target->codec->lacks_room = kluster_lacks_room(relid, column->number);
 	target->field = -1;
 	return target;
 }

@@ -14,6 +14,7 @@
 #include "definitions/tables/owner_query.h"
 #include "index/index_writer.h"
 #include "index/virtual_key.h"
+#include "table/layout/pack.h"
 #include "table/part.h"
 
 struct KlusterComputation
@@ -270,6 +271,10 @@ append_target(StringInfo out, const KlusterComputation *computation, const Klust
 						errmsg("column \"%s\" of relation \"%s\" contains null values", target->label,
 							   computation->rewrite->label),
 						blame(computation->rewrite, PG_DIAG_COLUMN_NAME, target->label)));
+	/* The table of another partition may have had the room. */
+	if (!is_null && target->field >= 0 && target->codec->lacks_room && computation->rewrite->spread != NULL)
+		kluster_require_room(target->codec, kluster_read_value(target->codec, values[target->field],
+															   lengths[target->field]));
 	if (is_null)
 		appendStringInfoString(out, target->column->longest > 0 ? "NULL,NULL" : "NULL");
 	else if (target->column->longest > 0)
@@ -281,6 +286,27 @@ append_target(StringInfo out, const KlusterComputation *computation, const Klust
 		append_stored(out, target->column->form, values[target->field], lengths[target->field]);
 	else
 		kluster_append_value(out, target->codec, row->tts_values[at]);
+}
+
+static void
+append_pack(StringInfo out, const KlusterComputation *computation, char **values, unsigned long *lengths)
+{
+	KlusterPacking packing = {out};
+	StringInfo literal = makeStringInfo();
+	ListCell *cell;
+
+	kluster_begin_packing(&packing, computation->rewrite->new_row->natts);
+	foreach(cell, computation->rewrite->targets)
+	{
+		const KlusterTarget *target = lfirst(cell);
+
+		if (!kluster_is_packed(target->column))
+			continue;
+		resetStringInfo(literal);
+		append_target(literal, computation, target, values, lengths);
+		kluster_add_to_pack(&packing, target->column->number, literal->data);
+	}
+	kluster_end_packing(&packing);
 }
 
 static void
@@ -387,9 +413,16 @@ kluster_append_new_row(StringInfo out, KlusterComputation *computation, const Kl
 	}
 	foreach(cell, rewrite->targets)
 	{
+		if (kluster_is_packed(((const KlusterTarget *) lfirst(cell))->column))
+			continue;
 		appendStringInfoChar(out, separator);
 		append_target(out, computation, lfirst(cell), values, lengths);
 		separator = ',';
+	}
+	if (kluster_has_pack(rewrite->after))
+	{
+		appendStringInfoChar(out, separator);
+		append_pack(out, computation, values, lengths);
 	}
 	if (computation->writers != NIL)
 		append_index_entries(out, computation);

@@ -11,6 +11,7 @@
 #include "definitions/rewrite/rewrite_row.h"
 #include "definitions/rewrite/rewrite_spread.h"
 #include "definitions/tables/ddl_autocommit.h"
+#include "read/expressions/term.h"
 #include "remote/connection.h"
 #include "remote/connections/state.h"
 #include "remote/statements/metadata.h"
@@ -307,11 +308,15 @@ append_sums(StringInfo sql, const KlusterRewrite *source, const KlusterRewrite *
 					 kluster_key_list(table, in_copy));
 	for (int i = 0; i < list_length(source->fields); i++)
 	{
+		/* Its text depends on whether the column has room for sentinels. */
+		bool is_moment =
+			kluster_is_moment(((const KlusterField *) list_nth(source->fields, i))->codec->mapped.form);
+
 		if (numbers[i] == 0)
 			continue;
-		appendStringInfoString(sql, ", IFNULL(CRC32(");
+		appendStringInfoString(sql, is_moment ? ", IFNULL(CRC32(CAST(" : ", IFNULL(CRC32(");
 		kluster_append_whole(sql, table, numbers[i], in_copy);
-		appendStringInfoString(sql, "), '')");
+		appendStringInfoString(sql, is_moment ? " AS DATETIME(6))), '')" : "), '')");
 	}
 	appendStringInfo(sql, ") FROM %s WHERE %s", kluster_aliased(table, in_copy),
 					 in_copy ? condition_in_copy(source, copy, rows)

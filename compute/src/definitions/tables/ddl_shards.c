@@ -279,7 +279,7 @@ fill_added_column(const KlusterTableShape *before, const KlusterTableShape *afte
 						errmsg("table \"%s\" has got rows while column \"%s\" was added", after->label,
 							   column->name),
 						errhint("Repeat the statement.")));
-	column->initial = kluster_constant_literal(expression);
+	column->initial = kluster_constant_literal(expression, after->relid, column->number);
 	if (column->not_null && column->initial == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_NOT_NULL_VIOLATION),

@@ -12,6 +12,7 @@
 #include "cluster/locks/table_locks.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_decision.h"
+#include "definitions/tables/ddl_layout.h"
 #include "definitions/tables/ddl_stamps.h"
 #include "definitions/tables/ddl_track.h"
 #include "table/keys/key_lock.h"
@@ -101,7 +102,7 @@ kluster_possible_stamps(const KlusterTableShape *shape)
 static void
 review_table(Oid relid)
 {
-	const KlusterTableShape *shape = kluster_read_shape(relid);
+	const KlusterTableShape *shape = kluster_review_layout(relid);
 	bool is_new = kluster_shape_at_shards(relid) == NULL;
 	KlusterStamps wanted = kluster_possible_stamps(shape);
 	bool is_free = is_new && kluster_may_add_stamps();

@@ -19,7 +19,7 @@ extern KlusterStamps kluster_possible_stamps(const KlusterTableShape *shape);
 /* Changes the catalogs for a locked table: on this compute node now, and on the others with the entry. */
 extern void kluster_decide_stamps(Oid relid, KlusterStamps stamps);
 
-/* Decides for the tables that the statement has changed so far. Call it before their shards are changed; it can be repeated. */
+/* Decides for the tables that the statement has changed so far, after their layouts (ddl_layout.h). Call it before their shards are changed; it can be repeated. */
 extern void kluster_review_stamps(void);
 
 /* Call it at the end of a statement. The decisions go into its entry of the log, or come from there. */

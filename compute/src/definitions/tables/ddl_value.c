@@ -13,6 +13,7 @@
 #include "utils/syscache.h"
 
 #include "definitions/tables/ddl_value.h"
+#include "table/keys/overflow.h"
 #include "table/part.h"
 #include "types/value.h"
 
@@ -77,7 +78,7 @@ kluster_differs_by_row(Relation relation, AttrNumber number)
 }
 
 char *
-kluster_constant_literal(Node *expression)
+kluster_constant_literal(Node *expression, Oid relid, AttrNumber number)
 {
 	EState *estate;
 	ExprState *state;
@@ -92,10 +93,12 @@ kluster_constant_literal(Node *expression)
 	value = ExecEvalExprSwitchContext(state, GetPerTupleExprContext(estate), &is_null);
 	if (!is_null)
 	{
+		KlusterCodec *codec = kluster_column_codec(relid, number);
 		StringInfoData out;
 
+		codec->longest = 0;
 		initStringInfo(&out);
-		kluster_append_value(&out, kluster_codec(exprType(expression), exprTypmod(expression)), value);
+		kluster_append_value(&out, codec, value);
 		literal = out.data;
 	}
 	FreeExecutorState(estate);

@@ -16,7 +16,7 @@ extern Node *kluster_column_default(Relation relation, AttrNumber number);
  * The value of an expression as a MySQL literal, if it is the same for every row of one statement (like
  * now()). Returns NULL if it is NULL or differs between rows.
  */
-extern char *kluster_constant_literal(Node *expression);
+extern char *kluster_constant_literal(Node *expression, Oid relid, AttrNumber number);
 
 /*
  * Does a new column get a different value in each row? True for identity columns, for defaults like random(), and for

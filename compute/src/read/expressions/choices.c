@@ -12,6 +12,7 @@
 #include "utils/lsyscache.h"
 #include "utils/typcache.h"
 
+#include "read/expressions/special_terms.h"
 #include "read/expressions/term.h"
 #include "read/shippable.h"
 
@@ -56,6 +57,7 @@ add_alternative(Choice *choice, Expr *expression)
 			return false;
 		term->has_scales = term->has_scales || found.has_scales || found.scale != term->scale;
 		term->scale = Max(term->scale, found.scale);
+		term->nan_digits = Max(term->nan_digits, found.nan_digits);
 		term->most = Max(term->most, found.most);
 		term->may_be_infinite = term->may_be_infinite || found.may_be_infinite;
 		term->is_only_compared = term->is_only_compared || found.is_only_compared;
@@ -72,7 +74,8 @@ finish(KlusterTerm *term)
 		(term->has_scales || term->most > KLUSTER_FINITE_NUMBERS))
 		return false;
 	term->has_scales = term->has_scales && term->form == KLUSTER_DECIMAL;
-	return term->form != KLUSTER_DECIMAL || kluster_fits_decimal(term, 0);
+	return term->form != KLUSTER_DECIMAL ||
+		   (kluster_fits_decimal(term, 0) && kluster_make_room_for_nan(term));
 }
 
 static bool

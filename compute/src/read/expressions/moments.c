@@ -33,6 +33,12 @@
 #define DAYS "(TO_DAYS($%d) - 730485)"
 #define MICROSECONDS "TIMESTAMPDIFF(MICROSECOND, TIMESTAMP'2000-01-01 00:00:00', $%d)"
 
+/* As PostgreSQL counts them. */
+#define INFINITE_DAYS "2147483647"
+#define MINUS_INFINITE_DAYS "-2147483648"
+#define INFINITE_MICROSECONDS "9223372036854775807"
+#define MINUS_INFINITE_MICROSECONDS "-9223372036854775808"
+
 static bool plans_count_on_utc = false;
 
 uint64 kluster_terms_in_utc = 0;
@@ -100,13 +106,17 @@ is_stored(const KlusterTerm *term)
 	return kluster_is_moment(term->form) && !term->is_counted && !term->is_only_compared;
 }
 
-/* For the stored operand $n. */
+/* For the operand $n, which is stored, or a counted date. */
 static const char *
 unless_infinite(const KlusterTerm *operand, int n, const char *finite, const char *infinity,
 				const char *minus_infinity)
 {
 	if (!operand->may_be_infinite)
 		return finite;
+	if (operand->is_counted)
+		return psprintf("(CASE $%d WHEN " INFINITE_DAYS " THEN %s WHEN " MINUS_INFINITE_DAYS
+						" THEN %s ELSE %s END)",
+						n, infinity, minus_infinity, finite);
 	return psprintf("(CASE WHEN $%d = TIMESTAMP'" KLUSTER_INFINITE_FUTURE
 					"' THEN %s WHEN $%d = TIMESTAMP'" KLUSTER_INFINITE_PAST "' THEN %s ELSE %s END)",
 					n, infinity, n, minus_infinity, finite);
@@ -146,12 +156,26 @@ counted(const KlusterScope *scope, KlusterTerm *term, int n, const KlusterTerm *
 	if (!is_stored(operand))
 		return NULL;
 	if (operand->form == KLUSTER_DATE)
-		return psprintf(DAYS, n);
-	return unless_infinite(operand, n, psprintf("(" MICROSECONDS "%s)", n, shift), "9223372036854775807",
-						   "-9223372036854775808");
+		return unless_infinite(operand, n, psprintf(DAYS, n), INFINITE_DAYS, MINUS_INFINITE_DAYS);
+	return unless_infinite(operand, n, psprintf("(" MICROSECONDS "%s)", n, shift), INFINITE_MICROSECONDS,
+						   MINUS_INFINITE_MICROSECONDS);
 }
 
-/* The same in microseconds. */
+/* The pattern for an integer, or for the days of a date if it is finite. */
+static const char *
+days_of(const KlusterScope *scope, KlusterTerm *term, int n, const KlusterTerm *operand)
+{
+	KlusterTerm finite = *operand;
+
+	if (operand->form == KLUSTER_INTEGER)
+		return psprintf("$%d", n);
+	finite.may_be_infinite = false;
+	return operand->form != KLUSTER_DATE || (operand->is_value && operand->may_be_infinite)
+			   ? NULL
+			   : counted(scope, term, n, &finite, "");
+}
+
+/* Like counted(), in microseconds. */
 static const char *
 microseconds(const KlusterScope *scope, KlusterTerm *term, int n, const KlusterTerm *operand,
 			 const char *shift)
@@ -160,10 +184,11 @@ microseconds(const KlusterScope *scope, KlusterTerm *term, int n, const KlusterT
 
 	if (operand->form != KLUSTER_DATE)
 		return counted(scope, term, n, operand, shift);
-	days = counted(scope, term, n, operand, "");
-	if (days == NULL || operand->may_be_infinite || operand->most > SAFE_DAYS)
+	days = days_of(scope, term, n, operand);
+	if (days == NULL || operand->most > SAFE_DAYS)
 		return NULL;
-	return psprintf("(%s * 86400000000%s)", days, shift);
+	return unless_infinite(operand, n, psprintf("(%s * 86400000000%s)", days, shift), INFINITE_MICROSECONDS,
+						   MINUS_INFINITE_MICROSECONDS);
 }
 
 bool
@@ -178,7 +203,7 @@ kluster_compare_moments(const KlusterScope *scope, const char *symbol, const Klu
 		(scope->is_definition ||
 		 ((left->form == KLUSTER_TIMESTAMPTZ || right->form == KLUSTER_TIMESTAMPTZ) && !count_on_utc())))
 		return false;
-	/* Different values can have the same substitute. That of an infinite date is not that of an infinite timestamp. */
+	/* Different values can have the same substitute. */
 	if (!left->is_counted && !right->is_counted)
 		return has_one_unit ? scope->is_definition || !left->is_only_compared || !right->is_only_compared
 							: !(left->form == KLUSTER_DATE ? left : right)->is_only_compared;
@@ -217,14 +242,13 @@ add_interval(const KlusterScope *scope, const OpExpr *operation, char sign, Klus
 	return term->pattern != NULL;
 }
 
-/* The pattern for an integer, or for the days of a date. PostgreSQL has other rules for infinite dates. */
-static const char *
-days_of(const KlusterScope *scope, KlusterTerm *term, int n, const KlusterTerm *operand)
+/* For the sum of the date $n and an integer, which may be NULL. */
+static void
+keep_infinite(const KlusterTerm *date, int n, KlusterTerm *term)
 {
-	if (operand->form == KLUSTER_INTEGER)
-		return psprintf("$%d", n);
-	return operand->form != KLUSTER_DATE || operand->may_be_infinite ? NULL
-																	 : counted(scope, term, n, operand, "");
+	term->may_be_infinite = date->may_be_infinite;
+	term->pattern = unless_infinite(date, n, term->pattern, psprintf("($%d * 0 + " INFINITE_DAYS ")", 3 - n),
+									psprintf("($%d * 0 + " MINUS_INFINITE_DAYS ")", 3 - n));
 }
 
 bool
@@ -248,16 +272,23 @@ kluster_moment_arithmetic_term(const KlusterScope *scope, const OpExpr *operatio
 	term->most = left.most + right.most;
 	if (left.form == right.form)
 	{
+		const char *failing = kluster_failing(KLUSTER_INFINITE_DAYS, psprintf("(%s = %s)", first, second));
+
+		term->pattern = unless_infinite(&left, 1, unless_infinite(&right, 2, term->pattern, failing, failing),
+										failing, failing);
+		term->may_fail = term->may_fail || left.may_be_infinite || right.may_be_infinite;
 		term->form = KLUSTER_INTEGER;
 		term->most = Min(term->most + LAST_DAY - FIRST_DAY, PG_INT32_MAX);
 		return true;
 	}
 	term->form = KLUSTER_DATE;
 	term->is_counted = true;
-	if (term->most <= SAFE_DAYS)
-		return true;
-	term->pattern = kluster_within_range(KLUSTER_DATE_RANGE, term->pattern);
-	term->may_fail = true;
+	if (term->most > SAFE_DAYS)
+	{
+		term->pattern = kluster_within_range(KLUSTER_DATE_RANGE, term->pattern);
+		term->may_fail = true;
+	}
+	keep_infinite(left.form == KLUSTER_DATE ? &left : &right, left.form == KLUSTER_DATE ? 1 : 2, term);
 	return true;
 }
 
@@ -368,17 +399,14 @@ truncate_to_field(const FuncExpr *call, const KlusterTerm *moment, KlusterTerm *
 	return true;
 }
 
-/* With the same fields. An infinite date can only be counted. */
+/* With the same fields. */
 static bool
 cast(const FuncExpr *call, const KlusterTerm *moment, KlusterTerm *term)
 {
 	kluster_take_values(term, moment);
 	(void) kluster_comparand_form(call->funcresulttype, -1, &term->form);
-	term->is_counted = term->form == KLUSTER_DATE && moment->may_be_infinite;
-	if (term->is_counted)
-		term->pattern = unless_infinite(moment, 1, psprintf(DAYS, 1), "2147483647", "-2147483648");
-	else if (term->form == KLUSTER_DATE)
-		term->pattern = "DATE($1)";
+	if (term->form == KLUSTER_DATE)
+		term->pattern = unless_infinite(moment, 1, "DATE($1)", "$1", "$1");
 	else
 		term->pattern = moment->form == KLUSTER_DATE ? "CAST($1 AS DATETIME(6))" : "$1";
 	return true;

@@ -10,6 +10,7 @@
 #include "nodes/nodeFuncs.h"
 #include "utils/fmgroids.h"
 
+#include "read/expressions/special_terms.h"
 #include "read/expressions/term.h"
 #include "read/shippable.h"
 #include "remote/connections/computed_error.h"
@@ -181,9 +182,11 @@ kluster_arithmetic_term(const KlusterScope *scope, const OpExpr *operation, char
 {
 	if (right == NULL)
 		return !scope->is_definition && sign == '-' &&
-			   change_sign(operation->opresulttype, false, left, term);
+			   change_sign(operation->opresulttype, false, left, term) &&
+			   kluster_pass_on_nan(term, left, NULL);
 	if (left->form != KLUSTER_INTEGER || right->form != KLUSTER_INTEGER)
-		return !scope->is_definition && decimal_arithmetic(sign, left, right, term);
+		return !scope->is_definition && decimal_arithmetic(sign, left, right, term) &&
+			   kluster_pass_on_nan(term, left, right);
 	return scope->is_definition ? arithmetic_in_definition(operation, sign, term)
 								: integer_arithmetic(scope, operation, sign, left, right, term);
 }
@@ -204,6 +207,16 @@ cast_to_integer(Oid type, const KlusterTerm *operand, KlusterTerm *term)
 					  ? psprintf("IF(ROUND($1) BETWEEN " LEAST_BIGINT " AND 9223372036854775807, %s, %s)",
 								 pattern, kluster_failing(KLUSTER_BIGINT_OVERFLOW, "($1 = 0)"))
 					  : "CAST(LEAST(GREATEST(ROUND($1), -9999999999), 9999999999) AS SIGNED)";
+	if (operand->nan_digits > 0)
+	{
+		term->may_fail = true;
+		pattern = psprintf("IF(~1, %s, %s)",
+						   kluster_failing(type == INT2OID	 ? KLUSTER_NAN_SMALLINT
+										   : type == INT4OID ? KLUSTER_NAN_INTEGER
+															 : KLUSTER_NAN_BIGINT,
+										   "($1 = 0)"),
+						   pattern);
+	}
 	if (!operand->may_be_infinite)
 		return as_integer(type, pattern, most, term);
 	/* For an infinite float, PostgreSQL has the error of a value that is out of range. */
@@ -266,13 +279,9 @@ cast_to_field(const FuncExpr *call, const KlusterTerm *operand, KlusterTerm *ter
 	return true;
 }
 
-bool
-kluster_number_function_term(const KlusterScope *scope, const FuncExpr *call, KlusterTerm *term)
+static bool
+function_of_number(const FuncExpr *call, const KlusterTerm *operand, KlusterTerm *term)
 {
-	KlusterTerm operand;
-
-	if (!kluster_add_operand(scope, term, linitial(call->args), &operand))
-		return false;
 	switch (call->funcid)
 	{
 		case F_INT4_BOOL:
@@ -286,26 +295,36 @@ kluster_number_function_term(const KlusterScope *scope, const FuncExpr *call, Kl
 		case F_INT2_FLOAT8:
 		case F_INT4_FLOAT8:
 		case F_INT8_FLOAT8:
-			return cast_to_integer(call->funcresulttype, &operand, term);
+			return cast_to_integer(call->funcresulttype, operand, term);
 		case F_ABS_INT2:
 		case F_ABS_INT4:
 		case F_ABS_INT8:
 		case F_ABS_NUMERIC:
-			return change_sign(call->funcresulttype, true, &operand, term);
+			return change_sign(call->funcresulttype, true, operand, term);
 		case F_ROUND_NUMERIC:
 		case F_ROUND_NUMERIC_INT4:
-			return round_by("ROUND", call, &operand, term);
+			return round_by("ROUND", call, operand, term);
 		case F_TRUNC_NUMERIC:
 		case F_TRUNC_NUMERIC_INT4:
-			return round_by("TRUNCATE", call, &operand, term);
+			return round_by("TRUNCATE", call, operand, term);
 		case F_FLOOR_NUMERIC:
-			return with_scale("FLOOR($1)", 0, &operand, term);
+			return with_scale("FLOOR($1)", 0, operand, term);
 		case F_CEIL_NUMERIC:
 		case F_CEILING_NUMERIC:
-			return with_scale("CEILING($1)", 0, &operand, term);
+			return with_scale("CEILING($1)", 0, operand, term);
 		case F_NUMERIC_NUMERIC_INT4:
-			return cast_to_field(call, &operand, term);
+			return cast_to_field(call, operand, term);
 		default:
 			return false;
 	}
+}
+
+bool
+kluster_number_function_term(const KlusterScope *scope, const FuncExpr *call, KlusterTerm *term)
+{
+	KlusterTerm operand;
+
+	return kluster_add_operand(scope, term, linitial(call->args), &operand) &&
+		   function_of_number(call, &operand, term) &&
+		   (term->form != KLUSTER_DECIMAL || kluster_pass_on_nan(term, &operand, NULL));
 }

@@ -8,6 +8,7 @@
 #include "optimizer/optimizer.h"
 
 #include "read/expressions/precision.h"
+#include "table/layout/column_layout.h"
 #include "types/value.h"
 
 bool
@@ -64,6 +65,15 @@ kluster_equality_pattern(Relids own, Expr *side, Expr *other)
 					stored.form == KLUSTER_DATE ? "EXTRACT(HOUR_MICROSECOND FROM $1)"
 												: psprintf("MICROSECOND($1) %% " INT64_FORMAT, unit),
 					stored.form == KLUSTER_TIME ? "TIME'25:00:00'" : "TIMESTAMP'0000-06-01 00:00:00'");
+}
+
+bool
+kluster_has_all_digits(const KlusterDeparse *deparse, Expr *expression)
+{
+	const Var *column = (Var *) column_within(expression);
+	KlusterStoredColumn stored = kluster_stored_column(deparse, column->varno, column->varattno);
+
+	return (kluster_column_layout(stored.table, stored.number) & KLUSTER_WITH_ROOM) != 0;
 }
 
 bool

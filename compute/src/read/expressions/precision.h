@@ -11,6 +11,7 @@
 
 #include "nodes/pathnodes.h"
 
+#include "read/deparse.h"
 #include "types/type_map.h"
 
 /* Can values of this form have fractions of a second? */
@@ -21,5 +22,8 @@ extern const char *kluster_equality_pattern(Relids own, Expr *side, Expr *other)
 
 /* Does an expression compare a column with such a value? `own`: Relids. */
 extern bool kluster_has_finer_value(Node *node, void *own);
+
+/* For `other`, if there is such a pattern: has its column six digits on the shard? Then it must be left out, or infinity is not found. */
+extern bool kluster_has_all_digits(const KlusterDeparse *deparse, Expr *expression);
 
 #endif

@@ -187,7 +187,6 @@ may_have_column(const Statement *statement, int hole)
 	const char *at = statement->sql + list_nth_int(list_nth(statement->text, OFFSETS), hole);
 
 	return list_nth_int(list_nth(statement->text, HOLES), hole) == KLUSTER_HOLE_COMPARAND &&
-		   list_nth_int(list_nth(statement->text, LENGTHS), hole) == 0 &&
 		   at > kluster_find_outside(statement->sql, " FROM ") &&
 		   at <= kluster_find_outside(statement->sql, " GROUP BY ") &&
 		   at <= kluster_find_outside(statement->sql, " ORDER BY ");
@@ -201,6 +200,14 @@ is_ordinary(const KlusterTerm *term)
 		   (!term->may_be_infinite || kluster_is_moment(term->form));
 }
 
+/* `length`: for which the hole would write a value (query_text.h). */
+static bool
+fits_length(const KlusterTerm *term, int length)
+{
+	return term->nan_digits == length ||
+		   (term->form == KLUSTER_DECIMAL && term->nan_digits == 0 && term->most <= pow(10, length - 1));
+}
+
 static bool
 add_outer_values(const KlusterScope *scope, const Statement *statement, KlusterTerm *term)
 {
@@ -210,7 +217,8 @@ add_outer_values(const KlusterScope *scope, const Statement *statement, KlusterT
 		KlusterTerm operand;
 
 		if (value != NULL && (!may_have_column(statement, hole) ||
-							  !kluster_add_operand(scope, term, value, &operand) || !is_ordinary(&operand)))
+							  !kluster_add_operand(scope, term, value, &operand) || !is_ordinary(&operand) ||
+							  !fits_length(&operand, list_nth_int(list_nth(statement->text, LENGTHS), hole))))
 			return false;
 	}
 	return true;
@@ -264,7 +272,8 @@ search_term(const KlusterScope *scope, const Statement *statement, KlusterTerm *
 
 	if (searched == NULL || is_correlated(statement) || has_clause(statement->sql, " LIMIT ") ||
 		!kluster_add_operand(scope, term, searched, &value) || !is_ordinary(&value) ||
-		!result_of(statement, &rows) || value.form != rows.form || value.scale != rows.scale)
+		!result_of(statement, &rows) || value.form != rows.form || value.scale != rows.scale ||
+		(!fits_length(&value, rows.nan_digits) && !fits_length(&rows, value.nan_digits)))
 		return false;
 	if (rows.form == KLUSTER_TEXT || rows.form == KLUSTER_PADDED)
 		return rows.most <= SHORT_TEXT;

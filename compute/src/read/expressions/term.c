@@ -6,7 +6,6 @@
 #include "catalog/pg_type.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/builtins.h"
-#include "utils/datetime.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/numeric.h"
@@ -57,12 +56,13 @@ kluster_column_term(const KlusterScope *scope, const Var *column, KlusterTerm *t
 	if (mapped.form == KLUSTER_DECIMAL)
 	{
 		term->scale = kluster_scale_of(mapped.typmod);
+		term->nan_digits = scope->is_definition ? 0 : kluster_nan_digits(&mapped);
 		term->most = pow(10, kluster_precision_of(mapped.typmod) - term->scale);
 	}
 	else if (mapped.form == KLUSTER_FLOAT)
 		term->scale = 1;
-	else if (mapped.form == KLUSTER_TIMESTAMP || mapped.form == KLUSTER_TIMESTAMPTZ)
-		term->may_be_infinite = mapped.typmod < 0 || mapped.typmod >= MAX_TIMESTAMP_PRECISION;
+	else if (kluster_is_moment(mapped.form))
+		term->may_be_infinite = true;
 	else if ((mapped.form == KLUSTER_TEXT || mapped.form == KLUSTER_PADDED) && mapped.typmod >= VARHDRSZ)
 		term->most = mapped.typmod - VARHDRSZ;
 	return true;
@@ -86,6 +86,7 @@ kluster_constant_term(const Const *constant, KlusterTerm *term)
 
 	if (!kluster_comparand_form(constant->consttype, constant->consttypmod, &term->form))
 		return false;
+	term->is_value = true;
 	term->is_null = constant->constisnull;
 	if (term->is_null)
 		return true;
@@ -95,8 +96,8 @@ kluster_constant_term(const Const *constant, KlusterTerm *term)
 		describe_decimal(value, term);
 	else if (term->form == KLUSTER_FLOAT)
 	{
-		term->most =
-			fabs(constant->constlen == sizeof(float4) ? DatumGetFloat4(value) : DatumGetFloat8(value));
+		term->most = fabs(kluster_stored_float(constant->constlen == sizeof(float4) ? DatumGetFloat4(value)
+																					: DatumGetFloat8(value)));
 		term->scale = 1;
 	}
 	else if (kluster_is_moment(term->form))
@@ -132,6 +133,7 @@ kluster_parameter_term(Expr *parameter, KlusterTerm *term)
 
 	if (!kluster_comparand_form(exprType(node), exprTypmod(node), &term->form))
 		return false;
+	term->is_value = true;
 	term->has_risky_value = is_risky(node, NULL);
 	if (is_call(parameter, F_NUMERIC_INT2) || is_call(parameter, F_NUMERIC_INT4) ||
 		is_call(parameter, F_NUMERIC_INT8))
@@ -167,6 +169,7 @@ kluster_take_values(KlusterTerm *term, const KlusterTerm *other)
 	term->scale = other->scale;
 	term->has_scales = other->has_scales;
 	term->may_be_infinite = other->may_be_infinite;
+	term->nan_digits = other->nan_digits;
 	term->is_counted = other->is_counted;
 	term->is_only_compared = other->is_only_compared;
 }

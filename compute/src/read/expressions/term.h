@@ -51,6 +51,8 @@ typedef struct KlusterTerm
 	bool may_be_infinite;  /* numbers: see above. Others: as they are stored or counted */
 	bool is_counted;	   /* a date or timestamp as PostgreSQL's number of days or microseconds since 2000 */
 	bool is_only_compared; /* may be the substitute of a value (kluster_append_comparand()) */
+	bool is_value;		   /* a constant or a parameter */
+	int nan_digits;		   /* decimals: of its sentinel for NaN (special_terms.h); 0: it has none */
 
 	/* These include the operands. */
 	bool may_fail;		  /* for some rows */
@@ -63,6 +65,13 @@ typedef struct KlusterTerm
 
 	/* With `has_scales`: MySQL text for the scale, or NULL if the value is. `#n` is the same for an operand. */
 	const char *scale_pattern;
+
+	/*
+	 * For an operation with `nan_digits`: MySQL text that tells whether one of its columns is NaN, and that for the value if none is.
+	 * `~n` and `@n` are the same for an operand.
+	 */
+	const char *nan_test;
+	const char *unguarded;
 	List *operands;
 } KlusterTerm;
 

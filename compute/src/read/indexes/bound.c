@@ -84,13 +84,15 @@ kluster_can_bound(Relids own, Expr *condition)
 		   (is_list && is_integer(column) && is_integer(value));
 }
 
-/* NaN is greater than all numbers. */
+/* A bound among the sentinels includes all of them, because they are out of order. */
 static void
-append_float(StringInfo out, double value)
+append_float(StringInfo out, double value, bool is_upper)
 {
-	double finite = isnan(value) ? DBL_MAX : Max(-DBL_MAX, Min(value, DBL_MAX));
+	double stored = kluster_stored_float(value);
 
-	kluster_append_comparand(out, kluster_comparand_codec(FLOAT8OID, -1), Float8GetDatum(finite));
+	if (fabs(stored) >= KLUSTER_INFINITE_FLOAT)
+		value = copysign(is_upper == (stored > 0) ? DBL_MAX : HUGE_VAL, stored);
+	kluster_append_comparand(out, kluster_comparand_codec(FLOAT8OID, -1), Float8GetDatum(value));
 }
 
 /* In microseconds to the east of UTC. */
@@ -177,7 +179,7 @@ kluster_append_bound(StringInfo out, KlusterCodec *codec, Oid type, Datum value,
 	else if (is_integer(type))
 		appendStringInfo(out, INT64_FORMAT, kluster_integer(type, value));
 	else if (is_float(type))
-		append_float(out, type == FLOAT4OID ? DatumGetFloat4(value) : DatumGetFloat8(value));
+		append_float(out, type == FLOAT4OID ? DatumGetFloat4(value) : DatumGetFloat8(value), is_upper);
 	else
 		append_moment(out, codec, type, value, is_upper);
 }

@@ -10,6 +10,7 @@
 #include "utils/lsyscache.h"
 
 #include "base/compat.h"
+#include "read/expressions/special_terms.h"
 #include "read/indexes/index_order.h"
 #include "read/relation.h"
 #include "table/keys/overflow.h"
@@ -52,7 +53,8 @@ has_native_order(PlannerInfo *root, KlusterIndexOrder *order, const KlusterIndex
 {
 	RelOptInfo *rel = index->info.rel;
 	bool has_overflow = kluster_longest_value(planner_rt_fetch(rel->relid, root)->relid,
-											  (AttrNumber) index->info.indexkeys[part]) > 0;
+											  (AttrNumber) index->info.indexkeys[part]) > 0 ||
+						kluster_has_float_sentinels(rel->relids, member->em_expr);
 
 	if (bms_is_member(part, index->prefixes) || kluster_sort_expression(rel, pathkey) != member->em_expr)
 		return false;

@@ -86,10 +86,10 @@ kluster_begin_null_order(List *private, TupleDesc entries, KlusterPlacement *pla
 	for (int i = 0; i < order->count; i++)
 	{
 		const List *column = list_nth(private, i);
-		Oid type = getBaseType(TupleDescAttr(entries, KLUSTER_ENTRY_VALUES + i)->atttypid);
+		Form_pg_attribute value = TupleDescAttr(entries, KLUSTER_ENTRY_VALUES + i);
 
 		order->columns[i] = (Column){strVal(linitial(column)), (Nulls) intVal(lsecond(column)),
-									 kluster_comparand_codec(type, -1)};
+									 kluster_comparand_codec(value->atttypid, value->atttypmod)};
 		if (exact == i && order->columns[i].nulls == NULLS_IN_PLACE)
 			exact++;
 	}

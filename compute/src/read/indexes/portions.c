@@ -70,12 +70,16 @@ describe_entries(List *values)
 	TupleDesc entries = CreateTemplateTupleDesc(KLUSTER_ENTRY_VALUES + list_length(values));
 
 	for (int i = 0; i < entries->natts; i++)
-		TupleDescInitEntry(
-			entries, (AttrNumber) (i + 1), NULL,
-			i < KLUSTER_ENTRY_VALUES
-				? BYTEAOID
-				: exprType((Node *) list_nth_node(ExprState, values, i - KLUSTER_ENTRY_VALUES)->expr),
-			-1, 0);
+	{
+		const Node *value = i < KLUSTER_ENTRY_VALUES
+								? NULL
+								: (Node *) list_nth_node(ExprState, values, i - KLUSTER_ENTRY_VALUES)->expr;
+
+		while (value != NULL && IsA(value, RelabelType) && exprType(value) == NUMERICOID)
+			value = (Node *) ((const RelabelType *) value)->arg;
+		TupleDescInitEntry(entries, (AttrNumber) (i + 1), NULL, value == NULL ? BYTEAOID : exprType(value),
+						   exprTypmod(value), 0);
+	}
 	return entries;
 }
 

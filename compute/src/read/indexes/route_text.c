@@ -11,6 +11,7 @@
 
 #include "base/compat.h"
 #include "base/quote.h"
+#include "read/expressions/special_terms.h"
 #include "read/indexes/bound.h"
 #include "read/indexes/null_order.h"
 #include "read/indexes/route_text.h"
@@ -275,7 +276,7 @@ with_null_test(const KlusterSelect *select, const KlusterIndexOrder *order, Expr
 	return range;
 }
 
-/* The stand-ins of long values are in order only by their beginnings (table/keys/overflow.h). */
+/* The stand-ins of long values are in order only by their beginnings (table/keys/overflow.h), and the largest floats by their signs. */
 static char *
 place_of_long_value(KlusterDeparse *deparse, Expr *column)
 {
@@ -285,6 +286,9 @@ place_of_long_value(KlusterDeparse *deparse, Expr *column)
 
 	kluster_text_init(&text);
 	kluster_deparse_stored(&stored, column);
+	if (kluster_has_float_sentinels(deparse->own, column))
+		return psprintf("IF(ABS(%s) >= " CppAsString2(KLUSTER_INFINITE_FLOAT) ", SIGN(%s), '')",
+						text.sql.data, text.sql.data);
 	return psprintf("IF(CHAR_LENGTH(%s) > %d, LEFT(%s, %d), '')", text.sql.data, beginning, text.sql.data,
 					beginning);
 }

@@ -25,6 +25,7 @@
 #include "table/keys/key_size.h"
 #include "table/keys/shape_key.h"
 #include "table/layer.h"
+#include "table/layout/column_layout.h"
 #include "table/options.h"
 
 /* Values of up to this size are complete in every index. */
@@ -197,6 +198,9 @@ is_prefix(Relation table, AttrNumber number, bool is_complete)
 {
 	Form_pg_attribute column = TupleDescAttr(RelationGetDescr(table), number - 1);
 
+	if ((kluster_column_layout(RelationGetRelid(table), number) & ~KLUSTER_WITH_ROOM) != 0 &&
+		strncmp(kluster_remote_type(column, 0), "varchar", strlen("varchar")) == 0)
+		return true;
 	if (column->attlen > 0)
 		return false;
 	return kluster_has_layer(RelationGetRelid(table), number) ||

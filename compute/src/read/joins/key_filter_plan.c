@@ -72,6 +72,7 @@ codec_of(const KlusterKeyColumn *column, Oid compared, Oid key_type)
 		  mapped.form == KLUSTER_TIMESTAMP || mapped.form == KLUSTER_TIMESTAMPTZ))
 		return NULL;
 	codec = kluster_comparand_codec(compared, -1);
+	codec->nan_digits = kluster_nan_digits(&mapped);
 	codec->longest = kluster_longest_value(column->relid, column->number);
 	return codec;
 }

@@ -11,6 +11,7 @@
 
 #include "read/locking/lock_text.h"
 #include "read/locking/stamps.h"
+#include "table/layout/column_layout.h"
 
 static TransactionId own_version = InvalidTransactionId;
 
@@ -75,6 +76,10 @@ common_type(const KlusterRowLocker *locker, int position)
 			return "DOUBLE";
 		case KLUSTER_DECIMAL:
 			return psprintf("DECIMAL(%d,%d)", KLUSTER_DECIMAL_PRECISION, kluster_scale_of(mapped.typmod));
+		case KLUSTER_DATE:
+			return kluster_lacks_room(locker->relid, (AttrNumber) list_nth_int(locker->key_numbers, position))
+					   ? "BINARY"
+					   : "DATETIME(6)";
 		case KLUSTER_TIME:
 			return "TIME(6)";
 		case KLUSTER_TIMESTAMP:

@@ -34,6 +34,10 @@ static const Error errors[] = {
 	[KLUSTER_FIELD_OVERFLOW] = {-1, 52, ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE, "numeric field overflow"},
 	[KLUSTER_INFINITE_INTEGER] = {-1, 53, ERRCODE_FEATURE_NOT_SUPPORTED,
 								  "cannot convert infinity to integer"},
+	[KLUSTER_NAN_SMALLINT] = {-1, 55, ERRCODE_FEATURE_NOT_SUPPORTED, "cannot convert NaN to smallint"},
+	[KLUSTER_NAN_INTEGER] = {-1, 56, ERRCODE_FEATURE_NOT_SUPPORTED, "cannot convert NaN to integer"},
+	[KLUSTER_NAN_BIGINT] = {-1, 57, ERRCODE_FEATURE_NOT_SUPPORTED, "cannot convert NaN to bigint"},
+	[KLUSTER_INFINITE_DAYS] = {-1, 58, ERRCODE_DATETIME_VALUE_OUT_OF_RANGE, "cannot subtract infinite dates"},
 };
 
 /* Postponed errors take the numbers from here on, in turns. */

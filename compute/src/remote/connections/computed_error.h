@@ -17,7 +17,11 @@ typedef enum KlusterComputedError
 	KLUSTER_DIVISION_BY_ZERO,
 	KLUSTER_BIGINT_OVERFLOW,
 	KLUSTER_FIELD_OVERFLOW,
-	KLUSTER_INFINITE_INTEGER
+	KLUSTER_INFINITE_INTEGER,
+	KLUSTER_NAN_SMALLINT,
+	KLUSTER_NAN_INTEGER,
+	KLUSTER_NAN_BIGINT,
+	KLUSTER_INFINITE_DAYS
 } KlusterComputedError;
 
 /* For the ranges: MySQL text that has the value of `integer`, or fails. It computes `integer` once. */

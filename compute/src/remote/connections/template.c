@@ -119,6 +119,20 @@ is_summand(const Reader *reader)
 	return comes_after(&before, "` = ") && *before.at == 'r';
 }
 
+/* Is it the end of "(+r1.`name` + literal)"? So an UPDATE writes the sum of a decimal column that it checks before it stores it. */
+static bool
+is_checked_summand(const Reader *reader, const char *end)
+{
+	Reader before = *reader;
+
+	if (reader->clause != CLAUSE_SET || *end != ')' ||
+		(!comes_after(reader, "` + ") && !comes_after(reader, "` - ")))
+		return false;
+	for (before.at -= strlen(" + "); before.at > before.text && strchr(" (", before.at[-1]) == NULL;)
+		before.at--;
+	return comes_after(&before, "(") && begins_with(before.at, "+r");
+}
+
 static bool
 is_stored(const Reader *reader, const char *end)
 {
@@ -239,9 +253,10 @@ static void
 read_literal(Reader *reader, const char *end)
 {
 	KlusterTemplate *template = reader->template;
-	bool stores = is_stored(reader, end);
+	bool is_checked = is_checked_summand(reader, end);
+	bool stores = is_checked || is_stored(reader, end);
 
-	if (reader->call_depth > 0 || template->count == KLUSTER_TEMPLATE_VALUES ||
+	if ((reader->call_depth > 0 && !is_checked) || template->count == KLUSTER_TEMPLATE_VALUES ||
 		!(stores || (reader->clause == CLAUSE_CONDITION && is_compared(reader, end))) ||
 		!bind_literal(template, reader->at, end, stores))
 	{

@@ -18,6 +18,7 @@
 #include "table/keys/key_form.h"
 #include "table/keys/key_size.h"
 #include "table/keys/shape_key.h"
+#include "table/layout/pack.h"
 #include "table/shape_foreign_key.h"
 #include "table/shape_text.h"
 
@@ -221,7 +222,8 @@ would_copy(Relation index, const KlusterTableShape *stored)
 	{
 		const KlusterColumnShape *column = kluster_shape_column(stored, index->rd_index->indkey.values[i]);
 
-		if (column != NULL && (column->has_layer || kluster_type_bytes(column->type) == INT_MAX))
+		if (column != NULL &&
+			(column->has_layer || kluster_is_packed(column) || kluster_type_bytes(column->type) == INT_MAX))
 			return true;
 	}
 	return false;
@@ -259,6 +261,13 @@ gets_complete_index(Relation table, Relation index, const KlusterTableShape *sto
 		if (key->columns[i] != 0 &&
 			kluster_key_prefix(key, kluster_stored_type(kluster_shape_column(stored, key->columns[i]))) > 0)
 			return false;
+	for (int i = 0; stored != NULL && i < index->rd_index->indnkeyatts; i++)
+	{
+		const KlusterColumnShape *column = kluster_shape_column(stored, index->rd_index->indkey.values[i]);
+
+		if (column != NULL && column->layout != 0 && kluster_type_bytes(column->type) == INT_MAX)
+			return false;
+	}
 	return kluster_columns_fit(kluster_read_columns(table), index->rd_index->indkey.values,
 							   index->rd_index->indnkeyatts);
 }

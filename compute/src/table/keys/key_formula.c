@@ -52,12 +52,6 @@ days_bytes(const char *value)
 }
 
 static char *
-date_bytes(const char *value)
-{
-	return psprintf("CONCAT(%s, CHAR(128))", days_bytes(value));
-}
-
-static char *
 infinity_bytes(int days)
 {
 	StringInfo bytes = makeStringInfo();
@@ -95,7 +89,7 @@ static const struct
 	{INT4OID, F_BTINT4CMP, integer_bytes},
 	{INT8OID, F_BTINT8CMP, integer_bytes},
 	{UUIDOID, F_UUID_CMP, pstrdup},
-	{DATEOID, F_DATE_CMP, date_bytes},
+	{DATEOID, F_DATE_CMP, timestamp_bytes},
 	{TIMESTAMPOID, F_TIMESTAMP_CMP, timestamp_bytes},
 	{TIMESTAMPTZOID, F_TIMESTAMPTZ_CMP, timestamp_bytes},
 };

@@ -3,72 +3,28 @@
  */
 #include "postgres.h"
 
-#include <limits.h>
-
 #include "base/quote.h"
-#include "index/virtual_key.h"
 #include "table/keys/key_lock.h"
 #include "table/keys/key_size.h"
-#include "table/shape_text.h"
+#include "table/layout/row_size.h"
 #include "types/stand_in.h"
 
 #define BIRTH_BYTES 8
 
-/*
- * MySQL manual, "InnoDB Limits": 64 indexes, 1017 columns, 65,535 bytes in a row, and 8126 of them in its page. The rest is for the
- * stamps, and for what a table has only while it is changed.
- */
+/* MySQL has 64. The rest is for the stamps, and for what a table has only while it is changed. */
 #define MOST_INDEXES 61
-#define MOST_COLUMNS 980
-#define ROW_BYTES 62000
-#define PAGE_BYTES 7800
-
-/* A longer column can be stored outside of the page. */
-#define SHORT_BYTES 255
-#define LONG_BYTES_IN_PAGE 41
-#define BLOB_BYTES_IN_ROW 12
-
-typedef struct RowSize
-{
-	int columns;
-	int in_row;
-	int in_page;
-} RowSize;
-
-static void
-count_column(RowSize *size, const char *type)
-{
-	int bytes = kluster_type_bytes(type);
-
-	size->columns++;
-	size->in_row += bytes == INT_MAX ? BLOB_BYTES_IN_ROW : bytes + 2;
-	size->in_page += bytes > SHORT_BYTES ? LONG_BYTES_IN_PAGE : bytes + 1;
-}
 
 static bool
 has_room_for_columns(const KlusterTableShape *shape)
 {
-	RowSize size = {0};
-	const ListCell *cell;
+	KlusterRowSize size = kluster_row_size(shape);
 
 	for (int i = 0; i < shape->column_count; i++)
-	{
-		const KlusterColumnShape *column = &shape->columns[i];
-
-		if (pg_strcasecmp(column->name, KLUSTER_BIRTH) == 0 ||
-			pg_strcasecmp(column->name, KLUSTER_ROW_VERSION) == 0)
+		if (pg_strcasecmp(shape->columns[i].name, KLUSTER_BIRTH) == 0 ||
+			pg_strcasecmp(shape->columns[i].name, KLUSTER_ROW_VERSION) == 0)
 			return false;
-		count_column(&size, column->type);
-		for (int part = 0; column->has_layer && part < 3; part++)
-			count_column(&size, kluster_stored_type(column));
-		if (column->longest > 0)
-			count_column(&size, "longblob");
-	}
-	foreach(cell, shape->index_columns)
-		count_column(&size, kluster_index_column_type(((const KlusterIndexColumn *) lfirst(cell))->kind));
-	foreach(cell, kluster_virtual_keys(shape->index_columns))
-		count_column(&size, "tinyint");
-	return size.columns <= MOST_COLUMNS && size.in_row <= ROW_BYTES && size.in_page <= PAGE_BYTES;
+	return size.columns <= KLUSTER_ROW_COLUMNS && size.in_row <= KLUSTER_ROW_BYTES &&
+		   size.in_page <= KLUSTER_PAGE_BYTES;
 }
 
 /* REINDEX has each index column twice until it commits, and a copy has each deferrable key twice. */

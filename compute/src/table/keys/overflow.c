@@ -59,6 +59,8 @@ kluster_column_codec(Oid relid, AttrNumber number)
 	codec = kluster_codec(type, modifier);
 	if (kluster_is_string(codec->mapped.form))
 		codec->longest = kluster_longest_value(relid, number);
+	else if (codec->mapped.form != KLUSTER_INTEGER)
+		codec->lacks_room = kluster_lacks_room(relid, number);
 	return codec;
 }
 

@@ -127,7 +127,7 @@ share_equally(KlusterTableShape *shape, TupleDesc descriptor, const AttrNumber *
 		if (is_unbounded(type))
 			unbounded = lappend_int(unbounded, columns[i]);
 		else
-			rest -= kluster_type_bytes(type);
+			rest -= kluster_type_bytes(kluster_shape_column(shape, columns[i])->type);
 	}
 	foreach(cell, rest > 0 ? unbounded : NIL)
 	{
