@@ -75,6 +75,14 @@ const applications: readonly Application[] = [
     command: ['dlt-env/bin/python', 'pipelines.py'],
   },
   {
+    name: 'pandas',
+    install: [
+      ['python3', '-m', 'venv', 'pandas-env'],
+      ['pandas-env/bin/pip', 'install', '--quiet', 'pandas==2.3.3', 'sqlalchemy', 'psycopg2-binary'],
+    ],
+    command: ['pandas-env/bin/python', 'frames.py'],
+  },
+  {
     name: 'activerecord',
     // Only a check: the libraries are those of the system, on Debian ruby-activerecord and ruby-pg.
     install: [['ruby', '-e', 'require "active_record"; require "pg"']],

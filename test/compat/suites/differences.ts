@@ -14,7 +14,7 @@ const differences: readonly Difference[] = [
     sign: /InsertTest::test_(?:autoincrement|opt_sequence|sequence)_insert$/u,
   },
   {
-    text: 'Infinite numbers, and times after the year 9999, [cannot be stored](../sql/queries.md#types). With `USE_TZ = False` and a time zone west of UTC, Django needs such a time for cache entries that never expire.',
+    text: 'Times after the year 9999 [cannot be stored](../sql/queries.md#types). With `USE_TZ = False` and a time zone west of UTC, Django needs such a time for cache entries that never expire.',
     sign: /shards cannot store|DBCacheTests\.test_(?:forever_timeout|has_key)$/u,
   },
   {

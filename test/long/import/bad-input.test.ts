@@ -103,11 +103,11 @@ it('a target that is not empty', async () => {
 });
 
 it('a value that MySQL cannot store', async () => {
-  await source.query("INSERT INTO items (weight) VALUES ('NaN')");
+  await source.query("INSERT INTO items (weight) VALUES ('1.7976931348621161e308')");
   onTestFinished(async () => {
-    await source.query("DELETE FROM items WHERE weight = 'NaN'");
+    await source.query("DELETE FROM items WHERE weight = '1.7976931348621161e308'");
   });
-  await expectRefusal(login(), /items[^]*weight[^]*NaN/);
+  await expectRefusal(login(), /items[^]*weight[^]*e\+308/);
 });
 
 it('a table or key that does not exist', async () => {

@@ -82,6 +82,7 @@ describe('the check of an import', { timeout: 480_000 }, () => {
       'float8',
       'numeric',
       'numeric(9,2)',
+      'numeric(65,2)',
       'numeric(70,2)',
       'price',
       'float8[]',
@@ -91,7 +92,7 @@ describe('the check of an import', { timeout: 480_000 }, () => {
       'timestamptz',
       'timestamptz(6)',
     ];
-    const numbers = ['NaN', 'Infinity', '-Infinity', '1.5'];
+    const numbers = ['NaN', 'Infinity', '-Infinity', '1.5', '1.7976931348621161e308'];
     const times = [
       'infinity',
       '-infinity',
@@ -123,7 +124,7 @@ describe('the check of an import', { timeout: 480_000 }, () => {
           new RegExp(`^${String(refused)} rows? cannot be stored, such as \\(id\\) = \\(\\d+\\) with `, 'u'),
         );
     }
-    expect(Object.keys(expected)).toHaveLength(9);
+    expect(Object.keys(expected)).toHaveLength(7);
     await source.query(
       "CREATE TABLE large (body bytea); INSERT INTO large VALUES (repeat('x', 34000000)::bytea), ('small')",
       'odd',

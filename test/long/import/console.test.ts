@@ -11,7 +11,7 @@ let browser: TestBrowser;
 beforeAll(async () => {
   source = await startSourceServer(await scratchDirectory());
   await source.query(`CREATE TABLE items (id serial PRIMARY KEY, weight float8); CREATE TABLE notes (note text);
-    INSERT INTO items (weight) VALUES (1), ('NaN')`);
+    INSERT INTO items (weight) VALUES (1), ('1.7976931348621161e308')`);
   ground = await ImportGround.start('127.0.213', 1);
   await ground.createCluster('main');
   browser = await TestBrowser.start(ground.installation.client.url);
@@ -38,7 +38,7 @@ it(
     expect(await browser.obstacles(page)).toEqual([]);
     await browser.picture(page, 'import-check', true);
 
-    await source.query("DELETE FROM items WHERE weight = 'NaN'");
+    await source.query("DELETE FROM items WHERE weight = '1.7976931348621161e308'");
     await button('Check').click();
     await button('Start the import').click();
     await page.waitForURL(/jobs/);

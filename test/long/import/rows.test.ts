@@ -241,9 +241,9 @@ describe('the rows of an import', () => {
   test.each([
     [
       'a value that MySQL cannot store',
-      "UPDATE item SET f = 'NaN'",
+      "UPDATE item SET f = '1.7976931348621161e308'",
       'import_value_refused',
-      /public\.item.*NaN/u,
+      /public\.item.*e\+308/u,
     ],
     [
       'a new column',

@@ -61,6 +61,9 @@ export const family = (shard: number): readonly string[] => [
   ),
 ];
 
+/** They fill a row of MySQL, so that the columns behind them are packed. */
+const ballast = Array.from({ length: 176 }, (_, number) => `ballast_${String(number)} text`);
+
 /** Makes tables, and statements that define them. It depends only on the seed and on the ids of the shards. */
 export class TableMaker {
   readonly #random: Random;
@@ -109,6 +112,7 @@ export class TableMaker {
       'id int NOT NULL',
       `key ${table.key.sql} NOT NULL`,
       `serial ${random.pick(['bigserial', 'bigint GENERATED ALWAYS AS IDENTITY'])}`,
+      ...(this.#made % 3 === 0 ? ballast : []),
       String.raw`email text DEFAULT 'it''s é \', amount int NOT NULL DEFAULT 0, parent int, body text`,
       'twice bigint GENERATED ALWAYS AS (amount * 2) STORED',
       ...table.columns.map(({ name, type }) => `${name} ${type.sql}`),

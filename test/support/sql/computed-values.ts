@@ -22,11 +22,13 @@ const int = `0|2147483647|-2147483648|2147483646|-2147483647|46341|65536|-32768|
 const big = `0|9223372036854775807|-9223372036854775808|-9223372036854775807|4294967296|-2147483648|2147483648
   3037000500|4611686018427387904|-4611686018427387904`;
 const dates = '2024-02-29|2023-12-31|2021-01-03|2020-12-31|2000-01-01|1999-12-31|1970-01-01|2024-10-27';
-const farDates = '0001-01-01|9999-12-31|0001-12-31|0099-03-01|1582-10-10|1900-02-28|2001-01-01|0100-01-01';
+const farDates =
+  'infinity|-infinity|0001-01-01|9999-12-31|0001-12-31|0099-03-01|1582-10-10|1900-02-28|2001-01-01|0100-01-01';
 const moments = `2024-02-29 23:59:59.999999|2024-02-29|2000-01-01|1969-12-31 23:59:59.5|2024-03-31 02:30:07.000123
   2021-01-03 12:00:00.000001|2024-10-27 00:59:59`;
-const farMoments = '0001-01-01|0001-01-01 00:00:00.000001|9999-12-31 23:59:59.999|0069-06-30 01:02:03';
-const infinite = `${farMoments}|infinity|-infinity|9999-12-31 23:59:59.999997`;
+const farMoments =
+  'infinity|-infinity|0001-01-01|0001-01-01 00:00:00.000001|9999-12-31 23:59:59.999|0069-06-30 01:02:03';
+const lastMoments = `${farMoments}|9999-12-31 23:59:59.999997`;
 const texts = ['', 'a', 'a ', ' a', 'ab', 'A', 'a%', 'a_', 'äß🎉', '🎉', 'ab  c', '\\', "'", '13-5', 'a\t'];
 
 /** The first one of each sort is used to show that an operation is sent. */
@@ -40,27 +42,32 @@ export const computedColumns: readonly ComputedColumn[] = [
     'n numeric(15,2)',
     'num',
     '1|-1.5|0.05|2.5|-0.01|99.99|0.5',
-    '0|9999999999999.99|-9999999999999.99|2147483647.5|-32768.49',
+    'NaN|0|9999999999999.99|-9999999999999.99|2147483647.5|-32768.49',
   ),
-  column('m numeric(7,4)', 'num', '1|-0.5|0.0001|-0.0049|2.675', '0|999.9999|-999.9999|99.995'),
+  column('m numeric(7,4)', 'num', '1|-0.5|0.0001|-0.0049|2.675', 'NaN|0|999.9999|-999.9999|99.995'),
   column(
     'w numeric(20,0)',
     'num',
     integers,
-    `${big}|9223372036854775808|-9223372036854775809|${'9'.repeat(20)}`,
+    `NaN|${big}|9223372036854775808|-9223372036854775809|${'9'.repeat(20)}`,
   ),
   column(
     'x numeric(31,13)',
     'num',
     '1|-0.5|0.0000000000001',
-    `0|${'9'.repeat(18)}.${'9'.repeat(13)}|-${'9'.repeat(18)}.5`,
+    `NaN|0|${'9'.repeat(18)}.${'9'.repeat(13)}|-${'9'.repeat(18)}.5`,
   ),
-  column('y numeric(64,30)', 'num', '1|-0.5', `0|${'9'.repeat(34)}.${'9'.repeat(30)}|-0.${'0'.repeat(29)}1`),
+  column(
+    'y numeric(64,30)',
+    'num',
+    '1|-0.5',
+    `NaN|0|${'9'.repeat(34)}.${'9'.repeat(30)}|-0.${'0'.repeat(29)}1`,
+  ),
   column('d date', 'date', dates, farDates),
   column('e date', 'date', dates, farDates),
-  column('ts timestamp', 'ts', moments, infinite),
+  column('ts timestamp', 'ts', moments, lastMoments),
   column('t3 timestamp(3)', 'ts', moments, farMoments),
-  column('tz timestamptz', 'tz', moments, infinite),
+  column('tz timestamptz', 'tz', moments, lastMoments),
   { name: 'v', type: 'varchar(9)', sort: 'text', tame: texts, extreme: texts },
   {
     name: 't',
@@ -75,8 +82,17 @@ export const computedColumns: readonly ComputedColumn[] = [
 
 /** Values that only constants and parameters can have. */
 export const unstoredValues: Readonly<Partial<Record<Sort, readonly string[]>>> = {
-  num: ['NaN', 'Infinity', '-Infinity', '1.000', '0.00', '2024', '1e18', '0.1234567890123456789'],
-  date: ['infinity', '-infinity', '10000-01-01', '0001-12-31 BC', '4714-11-24 BC', '5874897-12-31'],
+  num: [
+    '978097078031415e12',
+    'Infinity',
+    '-Infinity',
+    '1.000',
+    '0.00',
+    '2024',
+    '1e18',
+    '0.1234567890123456789',
+  ],
+  date: ['10000-01-01', '0001-12-31 BC', '4714-11-24 BC', '5874897-12-31'],
   ts: ['10000-01-01', '0001-12-31 23:59:59 BC', '9999-12-31 23:59:59.999999'],
 };
 

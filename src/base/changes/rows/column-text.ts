@@ -1,4 +1,5 @@
 import { columnTypes, decimalGroupBytes, type ColumnForm } from './column-form.ts';
+import { specialDecimal, specialFloat, specialMoment } from './sentinels.ts';
 import { uuidBytes, uuidText } from '../../core/binary-log/gtid-events.ts';
 
 const digits = (value: number, length: number): string => String(value).padStart(length, '0');
@@ -23,7 +24,8 @@ function decimalText(bytes: Buffer, precision: number, scale: number): string {
   for (let left = Math.floor(scale / 9); left > 0; left -= 1) after += group(9);
   after += group(scale % 9);
   const number = before.replace(/^0+(?=\d)/, '') || '0';
-  return `${isNegative ? '-' : ''}${number}${after === '' ? '' : `.${after}`}`;
+  const text = `${isNegative ? '-' : ''}${number}${after === '' ? '' : `.${after}`}`;
+  return specialDecimal(text, precision) ?? text;
 }
 
 function fraction(bytes: Buffer, at: number, places: number): string {
@@ -62,14 +64,9 @@ export function moneyText(cents: bigint): string {
   return `${cents < 0n ? '-' : ''}${text.slice(0, -2)}.${text.slice(-2)}`;
 }
 
-/** The moments as which compute nodes store infinite timestamps (compute/src/types/value.c). */
-const infinite: ReadonlyMap<string, string> = new Map([
-  ['9999-12-31 23:59:59.999999', 'infinity'],
-  ['0000-01-01 00:00:00', '-infinity'],
-]);
-
 /** The PostgreSQL type, as far as it matters for the text of a value. */
-export type ColumnKind = 'plain' | 'unsigned' | 'boolean' | 'bytea' | 'uuid' | 'money' | 'with time zone';
+export type ColumnKind =
+  'plain' | 'unsigned' | 'boolean' | 'bytea' | 'uuid' | 'money' | 'date' | 'with time zone';
 
 const kinds: Readonly<Record<string, ColumnKind>> = {
   boolean: 'boolean',
@@ -77,6 +74,7 @@ const kinds: Readonly<Record<string, ColumnKind>> = {
   money: 'money',
   bytea: 'bytea',
   uuid: 'uuid',
+  date: 'date',
 };
 
 /** @param type the name of a type that is no domain, without a length */
@@ -85,8 +83,11 @@ export function kindOf(type: string): ColumnKind {
 }
 
 function timestampText(moment: string, kind: ColumnKind): string {
-  return infinite.get(moment) ?? `${moment}${kind === 'with time zone' ? '+00' : ''}`;
+  if (kind === 'date') return specialMoment(moment) ?? moment.slice(0, moment.indexOf(' '));
+  return specialMoment(moment) ?? `${moment}${kind === 'with time zone' ? '+00' : ''}`;
 }
+
+const floatText = (stored: string): string => specialFloat(stored) ?? stored;
 
 function bytesText(bytes: Buffer, kind: ColumnKind): string {
   if (kind === 'bytea') return String.raw`\x${bytes.toString('hex')}`;
@@ -110,7 +111,7 @@ export function columnText(bytes: Buffer, { type, meta }: ColumnForm, kind: Colu
       if (kind === 'money') return moneyText(bytes.readBigInt64LE(0));
       return integerText(bytes, kind === 'unsigned');
     case columnTypes.double:
-      return String(bytes.readDoubleLE(0));
+      return floatText(String(bytes.readDoubleLE(0)));
     case columnTypes.decimal:
       return decimalText(bytes, meta >> 8, meta & 0xff);
     case columnTypes.date:

@@ -5,7 +5,7 @@ const moments: ReadonlyMap<string, string> = new Map([
   ['0000-01-01 00:00:00', '-infinity'],
 ]);
 
-const floats: ReadonlyMap<string, string> = new Map([
+export const floatSentinels: ReadonlyMap<string, string> = new Map([
   ['1.7976931348621161e+308', 'Infinity'],
   ['-1.7976931348621161e+308', '-Infinity'],
   ['1.7976931348621163e+308', 'NaN'],
@@ -15,7 +15,7 @@ const mostDigits = 65;
 
 export const specialMoment = (stored: string): string | null => moments.get(stored) ?? null;
 
-export const specialFloat = (stored: string): string | null => floats.get(stored) ?? null;
+export const specialFloat = (stored: string): string | null => floatSentinels.get(stored) ?? null;
 
 /** NaN has all digits of its MySQL column, unless this is an overlay, which always has the most. */
 export function specialDecimal(stored: string, precision: number): string | null {

@@ -1,7 +1,8 @@
 import Type from 'typebox';
+import { floatSentinels } from '../../../../../base/changes/rows/sentinels.ts';
 import { quotedName } from '../../../../../base/core/parameters/sql-name.ts';
 import { hidden, valuesField } from '../../../../../base/core/user-values.ts';
-import { quoteIdentifier } from '../../../../../base/engines/postgres/quote.ts';
+import { quoteIdentifier, quoteText } from '../../../../../base/engines/postgres/quote.ts';
 import { EngineSqlError } from '../../../../../base/engines/sql-error.ts';
 import { numberOf, textOf, textOrNull, type SqlSession } from '../../../../../base/engines/sql.ts';
 import type { Finding } from '../../../core/findings.ts';
@@ -33,19 +34,15 @@ export interface ValueLimits {
 /** Reading a table takes as long as it is large. */
 const scanMs = 6 * 3_600_000;
 
-/** The same rule as in compute/src/types/type_map.c: other numbers are stored as text. */
-function isDecimal(typmod: number): boolean {
+/** The same rule as in compute/src/types/type_map.c: other numbers have room for NaN, or are stored as text. */
+function fillsDecimal(typmod: number): boolean {
   const precision = (typmod - 4) >> 16;
   const scale = (((typmod - 4) & 0x7ff) ^ 1024) - 1024;
-  return typmod >= 4 && precision <= 65 && scale >= 0 && scale <= Math.min(30, precision);
+  return typmod >= 4 && precision === 65 && scale >= 0 && scale <= 30;
 }
 
-const finite = {
-  problem: 'MySQL stores only finite numbers',
-  advice:
-    'Replace the values on the source, for example by NULL, or give the column the type numeric without a precision.',
-};
 const years = 'MySQL stores only the years 1 to 9999';
+const byInfinity = 'Replace the values on the source, for example by infinity or NULL.';
 
 /** The same rules as in compute/src/types/value.c. */
 function valueRule({
@@ -55,32 +52,33 @@ function valueRule({
 }: PlannedColumn): Pick<Test, 'condition' | 'problem' | 'advice'> | null {
   const column = quoteIdentifier(name);
   switch (baseType) {
-    case 'float4':
     case 'float8':
-      return { ...finite, condition: `${column} IN ('NaN', 'Infinity', '-Infinity')` };
+      return {
+        condition: `${column} IN (${[...floatSentinels.keys()].map((number) => quoteText(number)).join(', ')})`,
+        problem: 'Shards store NaN or an infinity as this number',
+        advice: 'Round the values on the source.',
+      };
     case 'numeric':
-      return isDecimal(typmod) ? { ...finite, condition: `${column} = 'NaN'` } : null;
+      return fillsDecimal(typmod)
+        ? {
+            condition: `${column} = 'NaN'`,
+            problem: 'A column of exactly 65 digits has no room for NaN',
+            advice: 'Give the column another precision on the source, or none.',
+          }
+        : null;
     case 'date':
       return {
-        condition: `${column} NOT BETWEEN '0001-01-01' AND '9999-12-31'`,
-        problem: `${years}, and no infinite date`,
-        advice: 'Replace the values on the source, for example by 9999-12-31 or NULL.',
+        condition: `${column} NOT BETWEEN '0001-01-01' AND '9999-12-31' AND isfinite(${column})`,
+        problem: years,
+        advice: byInfinity,
       };
     case 'timestamp':
-    case 'timestamptz': {
-      const outside = `${column} NOT BETWEEN '0001-01-01' AND '9999-12-31 23:59:59.999997'`;
-      return typmod < 0 || typmod >= 6
-        ? {
-            condition: `${outside} AND isfinite(${column})`,
-            problem: `${years}, without their last two microseconds`,
-            advice: 'Replace the values on the source, for example by infinity or NULL.',
-          }
-        : {
-            condition: outside,
-            problem: `${years}, and infinity only with six digits`,
-            advice: 'Replace the values on the source, or give the column a type without a precision.',
-          };
-    }
+    case 'timestamptz':
+      return {
+        condition: `${column} NOT BETWEEN '0001-01-01' AND '9999-12-31 23:59:59.999997' AND isfinite(${column})`,
+        problem: `${years}, without their last two microseconds`,
+        advice: byInfinity,
+      };
     default:
       return null;
   }
