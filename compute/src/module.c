@@ -28,6 +28,7 @@
 #include "definitions/log/ddl_failure.h"
 #include "definitions/log/ddl_replay.h"
 #include "definitions/log/ddl_shared.h"
+#include "definitions/log/ddl_store.h"
 #include "definitions/sequences/sequence_block.h"
 #include "definitions/sequences/sequence_draw.h"
 #include "definitions/statistics/schedule.h"
@@ -63,6 +64,7 @@
 #include "topology/freshness.h"
 #include "topology/topology.h"
 #include "types/enum_label.h"
+#include "types/value.h"
 
 PG_MODULE_MAGIC;
 
@@ -118,6 +120,7 @@ _PG_init(void)
 	kluster_condition_text = kluster_deparse_definition;
 	kluster_key_expression_text = kluster_deparse_key;
 	kluster_settle_index_columns = kluster_change_index_columns;
+	kluster_has_nodes_before = kluster_store_has_nodes_before;
 	kluster_after_log_round = kluster_schedule_statistics;
 	kluster_is_leaving = kluster_dismisses;
 	kluster_repeats_statement = kluster_replaying;

@@ -11,7 +11,7 @@ export interface IndexCase {
   readonly more?: string;
   /** Sort keys only tell whether values are equal. */
   readonly isUnordered?: true;
-  /** The rows have texts, and the index converts them, because shards cannot store values such as NaN. */
+  /** The rows have texts, and the index converts them, because shards cannot store values such as the year 10000. */
   readonly isParsed?: true;
   /** Conditions besides the operators of the class. `v` is the value. */
   readonly conditions?: readonly string[];

@@ -22,7 +22,9 @@
 #include "read/expressions/subquery.h"
 #include "read/locking/lock_plan.h"
 #include "read/shippable.h"
+#include "table/layout/column_layout.h"
 #include "table/row_stamps.h"
+#include "table/table_shape.h"
 
 static StringInfo
 sql_of(KlusterDeparse *deparse)
@@ -325,9 +327,22 @@ with_integer_operands(const KlusterDeparse *deparse, const KlusterTerm *term)
 	return pattern.data;
 }
 
-/* One of the two texts that a term has for NaN. */
+static bool
+lacks_room(const KlusterDeparse *deparse, const Expr *expression)
+{
+	const Var *column = (const Var *) expression;
+	KlusterStoredColumn stored;
+
+	if (!IsA(expression, Var) || !bms_is_member(column->varno, deparse->own))
+		return false;
+	stored = kluster_stored_column(deparse, column->varno, column->varattno);
+	/* Jobs read columns with room through tables that they declare. */
+	return kluster_lacks_room(stored.table, stored.number) && kluster_is_managed(stored.table);
+}
+
+/* The test for a sentinel, also of a date or timestamp; or the value without this test. */
 static void
-deparse_around_nan(KlusterDeparse *deparse, Expr *expression, bool is_test)
+deparse_around_sentinel(KlusterDeparse *deparse, Expr *expression, bool is_test)
 {
 	KlusterScope scope = {.own = deparse->own, .root = deparse->root};
 	KlusterTerm term;
@@ -336,6 +351,13 @@ deparse_around_nan(KlusterDeparse *deparse, Expr *expression, bool is_test)
 	term.pattern = is_test ? term.nan_test : term.unguarded;
 	if (term.pattern != NULL)
 		kluster_deparse_term(deparse, with_integer_operands(deparse, &term), term.operands);
+	else if (lacks_room(deparse, expression))
+		appendStringInfoString(sql_of(deparse), "FALSE");
+	else if (kluster_is_moment(term.form))
+		kluster_deparse_term(deparse,
+							 "$1 IN (TIMESTAMP'" KLUSTER_INFINITE_PAST "', TIMESTAMP'" KLUSTER_INFINITE_FUTURE
+							 "')",
+							 list_make1(expression));
 	else
 		kluster_deparse_term(deparse, psprintf("$1 = %s", kluster_nan_text(term.nan_digits)),
 							 list_make1(expression));
@@ -357,7 +379,7 @@ kluster_deparse_term(KlusterDeparse *deparse, const char *pattern, const List *o
 		}
 		operand = list_nth(operands, (int) strtol(pattern, &end, 10) - 1);
 		if (sign == '~' || sign == '@')
-			deparse_around_nan(deparse, operand, sign == '~');
+			deparse_around_sentinel(deparse, operand, sign == '~');
 		else
 			(sign == '$' ? kluster_deparse_expression : deparse_scale)(deparse, operand);
 		pattern = end;

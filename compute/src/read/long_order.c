@@ -71,8 +71,13 @@ struct KlusterLongOrder
 
 /* Equal values must have equal texts. But there is -0, and the branches of a CASE differ in their digits. */
 static const char *
-uniform_text(const Expr *key)
+uniform_text(const KlusterDeparse *deparse, Expr *key)
 {
+	KlusterScope scope = {.own = deparse->own};
+	KlusterTerm term;
+
+	if (kluster_term(&scope, key, &term) && term.is_counted)
+		return "CONCAT(?)";
 	switch (getBaseType(exprType((const Node *) key)))
 	{
 		case FLOAT4OID:
@@ -111,7 +116,7 @@ deparse_parts(KlusterDeparse *deparse, Expr *key, bool is_descending)
 {
 	int longest = kluster_longest_of(deparse, key);
 	int beginning = longest - KLUSTER_STAND_IN_END;
-	const char *sorted = longest > 0 ? psprintf("LEFT(?, %d)", beginning) : uniform_text(key);
+	const char *sorted = longest > 0 ? psprintf("LEFT(?, %d)", beginning) : uniform_text(deparse, key);
 
 	if (kluster_has_float_sentinels(deparse->own, key))
 	{

@@ -586,7 +586,7 @@ kluster_term(const KlusterScope *scope, Expr *expression, KlusterTerm *term)
 		return true;
 	/* The tests for NaN are not repeated within each other. */
 	pattern = term->unguarded != NULL ? term->unguarded : term->pattern;
-	for (const char *at = strpbrk(pattern, "$@"); at != NULL; at = strpbrk(at + 1, "$@"))
+	for (const char *at = strpbrk(pattern, "$@~"); at != NULL; at = strpbrk(at + 1, "$@~"))
 		uses++;
 	term->size = term->size * uses / Max(list_length(term->operands), 1) +
 				 (int) strlen(term->pattern) / OPERATION_LENGTH;

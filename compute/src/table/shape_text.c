@@ -60,7 +60,7 @@ kluster_overflow_definition(const KlusterColumnShape *column)
 const char *
 kluster_stored_type(const KlusterColumnShape *column)
 {
-	if (!column->has_layer)
+	if (!column->has_layer || (column->layout & KLUSTER_WITH_ROOM) != 0)
 		return column->type;
 	if (column->form == KLUSTER_DECIMAL)
 		return psprintf("decimal(65%s", strchr(column->type, ','));

@@ -328,9 +328,29 @@ kluster_require_room(KlusterCodec *codec, Datum value)
 											   : infinite_moment(codec->mapped.form, value) != NULL))
 		refuse_value(
 			codec, value,
-			"The column has no room for it. It was created before extension 1.9, or with kluster.special_values = off.",
+			"The column has no room for it. It was created before extension 1.9 or with kluster.special_values = off, or is in a key of 3072 bytes.",
 			psprintf("ALTER TABLE ... ALTER column TYPE %s USING coalesce(column) makes room.",
 					 format_type_with_typemod(codec->mapped.type, codec->mapped.typmod)));
+}
+
+bool (*kluster_has_nodes_before)(int minor);
+
+/* Floats need no room, but all readers must know their sentinels. */
+static void
+check_float(KlusterCodec *codec, Datum value)
+{
+	static bool all_know = false;
+
+	if (is_sentinel(float_of(codec, value)))
+		refuse_value(codec, value, "They store NaN or an infinity as this number.", "Round the number.");
+	if (isfinite(float_of(codec, value)))
+		return;
+	if (codec->lacks_room)
+		refuse_value(codec, value, "The MySQL table belongs to another program.", "Use NULL.");
+	all_know = all_know || !kluster_has_nodes_before(9);
+	if (!all_know)
+		refuse_value(codec, value, "A compute node has an extension before 1.9.",
+					 "Restart it with the new version.");
 }
 
 static void
@@ -491,9 +511,7 @@ kluster_append_value(StringInfo out, KlusterCodec *codec, Datum value)
 			append_integer(out, codec->mapped.type, value);
 			return;
 		case KLUSTER_FLOAT:
-			if (is_sentinel(float_of(codec, value)))
-				refuse_value(codec, value, "They store NaN or an infinity as this number.",
-							 "Round the number.");
+			check_float(codec, value);
 			append_float(out, kluster_stored_float(float_of(codec, value)));
 			return;
 		case KLUSTER_DECIMAL:
@@ -649,6 +667,9 @@ kluster_append_comparand(StringInfo out, KlusterCodec *codec, Datum value)
 	}
 	switch (codec->mapped.form)
 	{
+		case KLUSTER_FLOAT:
+			append_float(out, kluster_stored_float(float_of(codec, value)));
+			return;
 		case KLUSTER_DECIMAL:
 			if (is_finite_decimal(value))
 				break;

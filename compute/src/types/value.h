@@ -43,6 +43,9 @@ extern void kluster_append_value(StringInfo out, KlusterCodec *codec, Datum valu
 /* Raises the error of that function if the value needs a sentinel for which the codec lacks room. */
 extern void kluster_require_room(KlusterCodec *codec, Datum value);
 
+/* Has another compute node an extension before 1.`minor`? A later layer knows this. */
+extern bool (*kluster_has_nodes_before)(int minor);
+
 /* Stands for the length of a column that lacks room for sentinels. */
 #define KLUSTER_NO_ROOM (-1)
 

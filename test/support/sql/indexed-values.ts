@@ -53,7 +53,7 @@ const numbers = quoted(
   '1e30',
   'NaN',
 );
-const floats = quoted('-1e300', '-1.5', '0', '5e-324', '0.1', '1', '1e300');
+const floats = quoted('-1e300', '-1.5', '0', '5e-324', '0.1', '1', '1e300', 'Infinity', 'NaN');
 const times = quoted(
   '-infinity',
   '1969-12-31 23:59:59.5',
@@ -190,12 +190,7 @@ export const orderedParts: readonly Part[] = [
   part('ci', 'citext', texts, ["LIKE 'a%'", "= 'ab'::text"]),
   part('c', 'char(4)', words, ["LIKE 'a%'"]),
   part('n', 'numeric', numbers, ['= 1', '> 2::bigint']),
-  part(
-    'f',
-    'double precision',
-    [...floats, ...quoted('NaN', '-0', 'Infinity')],
-    ['= 0.1::real', '< 1::real'],
-  ),
+  part('f', 'double precision', [...floats, ...quoted('-0', '-Infinity')], ['= 0.1::real', '< 1::real']),
   part('ts', 'timestamp', times, ["< date '2024-03-01'", ">= timestamptz '2024-02-29 12:00+01'"]),
   part('(ts::date)', 'date', times, ["< timestamp '2024-02-29 01:00'", "= timestamp '2024-03-01'"]),
   part('iv', 'interval', intervals),

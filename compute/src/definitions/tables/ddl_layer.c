@@ -10,10 +10,12 @@
 #include "base/ddl_settings.h"
 #include "base/quote.h"
 #include "definitions/log/ddl_decision.h"
+#include "definitions/tables/ddl_track.h"
 #include "definitions/tables/table_size.h"
 #include "definitions/tables/ddl_layer.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
+#include "table/layout/row_size.h"
 #include "table/shape_change.h"
 
 /* In characters or bytes. */
@@ -72,6 +74,29 @@ is_indexed(const KlusterTableShape *shape, const KlusterColumnShape *column, boo
 	return false;
 }
 
+/* For all layers that the statement could add. */
+static bool
+has_room_for_layers(const KlusterTableShape *after)
+{
+	const KlusterTableShape *before = kluster_shape_at_shards(after->relid);
+	KlusterTableShape layered = *after;
+	KlusterRowSize size;
+
+	layered.columns = palloc(sizeof(KlusterColumnShape) * after->column_count);
+	for (int i = 0; i < after->column_count; i++)
+	{
+		const KlusterColumnShape *to = &after->columns[i];
+		const KlusterColumnShape *from = before == NULL ? NULL : kluster_shape_column(before, to->number);
+
+		layered.columns[i] = *to;
+		layered.columns[i].has_layer |= from != NULL && kluster_rewrites_column(from, to);
+	}
+	size = kluster_row_size(&layered);
+	pfree(layered.columns);
+	return size.columns <= KLUSTER_ROW_COLUMNS && size.in_row <= KLUSTER_ROW_BYTES &&
+		   size.in_page + size.at_worst <= KLUSTER_PAGE_BYTES;
+}
+
 /* An index would have to be built again for a new layer. MySQL can maintain an ordinary one for a layer that exists. */
 bool
 kluster_fits_layer(const KlusterTableShape *after, const KlusterColumnShape *from,
@@ -83,7 +108,7 @@ kluster_fits_layer(const KlusterTableShape *after, const KlusterColumnShape *fro
 		return !is_indexed(after, to, true);
 	/* A rollback would lose the values of rows that were committed for good (ddl_autocommit.h). */
 	return !kluster_autocommit_before_ddl && (from->not_null || !to->not_null) &&
-		   !is_indexed(after, to, false) && kluster_may_decide();
+		   !is_indexed(after, to, false) && has_room_for_layers(after) && kluster_may_decide();
 }
 
 bool

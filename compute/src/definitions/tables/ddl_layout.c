@@ -3,7 +3,9 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "storage/lmgr.h"
+#include "utils/memutils.h"
 
 #include "base/ddl_settings.h"
 #include "cluster/locks/table_locks.h"
@@ -104,27 +106,94 @@ own_layout(const Review *review, const KlusterColumnShape *column)
 
 /* A key that fills a whole index has no room for a wider column. */
 static void
+fit_key(const Review *review, const AttrNumber *numbers, int count)
+{
+	if (kluster_columns_fit(review->shape, numbers, count))
+		return;
+	for (int i = 0; i < count; i++)
+	{
+		KlusterColumnShape *column =
+			unconstify(KlusterColumnShape *, kluster_shape_column(review->shape, numbers[i]));
+
+		if (is_fresh(review, column))
+			column->layout = 0;
+	}
+}
+
+static void
 review_columns(Review *review)
 {
+	const KlusterTableShape *shape;
+
 	for (int i = 0; i < review->shape->column_count; i++)
 		review->shape->columns[i].layout = own_layout(review, &review->shape->columns[i]);
 	store_layouts(review);
-	if (kluster_keys_fit(review->shape))
+	shape = review->shape;
+	if (kluster_keys_fit(shape))
 		return;
-	for (int i = 0; i < review->shape->column_count; i++)
-	{
-		KlusterColumnShape *column = &review->shape->columns[i];
-
-		if (bms_is_member(column->number, review->in_keys) && is_fresh(review, column))
-			column->layout = 0;
-	}
+	for (int i = 0; i < shape->key_count; i++)
+		if (shape->keys[i].unique && !kluster_is_computed_key(&shape->keys[i]))
+			fit_key(review, shape->keys[i].columns, shape->keys[i].column_count);
+	for (int i = 0; i < shape->foreign_key_count; i++)
+		fit_key(review, shape->foreign_keys[i].columns, shape->foreign_keys[i].column_count);
 	store_layouts(review);
+}
+
+/* A dropped column, which the shards keep until the commit. */
+typedef struct Retired
+{
+	Oid relid;
+	AttrNumber number;
+	KlusterRowSize size;
+} Retired;
+
+/* Of this transaction. A rollback to a savepoint leaves too many, which only makes rows narrower. */
+static List *retired = NIL;
+static TransactionId retired_by = InvalidTransactionId;
+
+static void
+retire(Oid relid, const KlusterColumnShape *column)
+{
+	Retired entry = {relid, column->number, kluster_column_size(column)};
+	MemoryContext caller;
+	ListCell *cell;
+
+	foreach(cell, retired)
+		if (((Retired *) lfirst(cell))->relid == relid && ((Retired *) lfirst(cell))->number == entry.number)
+			return;
+	caller = MemoryContextSwitchTo(TopTransactionContext);
+	retired = lappend(retired, memcpy(palloc(sizeof(entry)), &entry, sizeof(entry)));
+	MemoryContextSwitchTo(caller);
+}
+
+static KlusterRowSize
+size_until_commit(const Review *review)
+{
+	KlusterRowSize size = kluster_row_size(review->shape);
+	ListCell *cell;
+
+	if (retired_by != GetTopTransactionId())
+		retired = NIL;
+	retired_by = GetTopTransactionId();
+	for (int i = 0; review->before != NULL && i < review->before->column_count; i++)
+		if (kluster_shape_column(review->shape, review->before->columns[i].number) == NULL)
+			retire(review->shape->relid, &review->before->columns[i]);
+	foreach(cell, retired)
+	{
+		const Retired *column = lfirst(cell);
+
+		if (column->relid != review->shape->relid)
+			continue;
+		size.in_row += column->size.in_row;
+		size.in_page += column->size.in_page;
+	}
+	return size;
 }
 
 static bool
 exceeds(KlusterRowSize size, int row_bytes, int page_bytes)
 {
-	return size.in_row > row_bytes || size.in_page + size.in_key > page_bytes;
+	return size.in_row > row_bytes || size.in_page + size.at_worst > page_bytes;
 }
 
 /* A table of an earlier version may be too wide already. It can still be changed, if its rows do not grow. */
@@ -134,14 +203,14 @@ has_outgrown_row(const Review *review)
 	KlusterRowSize old = review->before == NULL ? (KlusterRowSize){0} : kluster_row_size(review->before);
 
 	return exceeds(kluster_row_size(review->shape), Max(old.in_row, KLUSTER_ROW_BYTES),
-				   Max(old.in_page + old.in_key, KLUSTER_PAGE_BYTES));
+				   Max(old.in_page + old.at_worst, KLUSTER_PAGE_BYTES));
 }
 
 /* Gives columns a flag, from the last one on, as long as the row is too wide and gains by it. */
 static void
 shrink_row(const Review *review, int flag, const Bitmapset *kept)
 {
-	KlusterRowSize size = kluster_row_size(review->shape);
+	KlusterRowSize size = size_until_commit(review);
 
 	for (int i = review->shape->column_count - 1; i >= 0; i--)
 	{
@@ -156,7 +225,7 @@ shrink_row(const Review *review, int flag, const Bitmapset *kept)
 		other.type = is_varchar(column) ? "longtext" : column->type;
 		row_gain = kluster_column_size(column).in_row - kluster_column_size(&other).in_row;
 		page_gain = kluster_column_size(column).in_page - kluster_column_size(&other).in_page;
-		if ((size.in_page + size.in_key > FILLED_PAGE_BYTES && page_gain > 0) ||
+		if ((size.in_page + size.at_worst > FILLED_PAGE_BYTES && page_gain > 0) ||
 			(size.in_row > FILLED_ROW_BYTES && row_gain > 0 && page_gain >= 0))
 		{
 			*column = other;
@@ -209,7 +278,7 @@ kluster_review_layout(Oid relid)
 	review.in_keys = kluster_indexed_columns(review.shape, true);
 	review.indexed = kluster_indexed_columns(review.shape, false);
 	review_columns(&review);
-	size = kluster_row_size(review.shape);
+	size = size_until_commit(&review);
 	if (size.columns > MOST_COLUMNS &&
 		(review.before == NULL || size.columns > kluster_row_size(review.before).columns))
 		refuse_width(review.shape, ERRCODE_TOO_MANY_COLUMNS,
@@ -232,6 +301,9 @@ kluster_changes_layout(const KlusterTableShape *before, const KlusterTableShape 
 			continue;
 		if (kluster_is_packed(from) != kluster_is_packed(to) ||
 			((from->layout != to->layout || kluster_is_packed(to)) && strcmp(from->type, to->type) != 0))
+			return true;
+		/* With 65 digits, its sentinel would become a value. */
+		if (to->form == KLUSTER_DECIMAL && (from->layout & ~to->layout & KLUSTER_WITH_ROOM) != 0)
 			return true;
 	}
 	/* A dropped column reads the pack until the commit. */

@@ -117,9 +117,9 @@ unless_infinite(const KlusterTerm *operand, int n, const char *finite, const cha
 		return psprintf("(CASE $%d WHEN " INFINITE_DAYS " THEN %s WHEN " MINUS_INFINITE_DAYS
 						" THEN %s ELSE %s END)",
 						n, infinity, minus_infinity, finite);
-	return psprintf("(CASE WHEN $%d = TIMESTAMP'" KLUSTER_INFINITE_FUTURE
-					"' THEN %s WHEN $%d = TIMESTAMP'" KLUSTER_INFINITE_PAST "' THEN %s ELSE %s END)",
-					n, infinity, n, minus_infinity, finite);
+	if (strcmp(infinity, minus_infinity) == 0)
+		return psprintf("IF(~%d, %s, %s)", n, infinity, finite);
+	return psprintf("IF(~%d, IF(YEAR($%d) > 0, %s, %s), %s)", n, n, infinity, minus_infinity, finite);
 }
 
 /* The same bits as an integer, which is written as it is. */

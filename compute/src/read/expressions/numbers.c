@@ -149,6 +149,31 @@ decimal_arithmetic(char sign, const KlusterTerm *left, const KlusterTerm *right,
 	return kluster_fits_decimal(term, 0);
 }
 
+/* For one operand that can be infinite, such as a year. It stays so in a sum, and with a factor that is not 0. */
+static bool
+infinite_arithmetic(char sign, const KlusterTerm *left, const KlusterTerm *right, KlusterTerm *term)
+{
+	int n = left->may_be_infinite ? 1 : 2;
+	KlusterTerm sides[] = {*left, *right};
+	const KlusterTerm *other = &sides[2 - n];
+	const char *factor = psprintf(sign == '*'			  ? "SIGN($%d)"
+								  : sign == '-' && n == 2 ? "IF($%d IS NULL, NULL, -1)"
+														  : "IF($%d IS NULL, NULL, 1)",
+								  3 - n);
+
+	sides[n - 1].may_be_infinite = false;
+	if (left->nan_digits > 0 || right->nan_digits > 0 ||
+		(sign == '*' && (!IsA(list_nth(term->operands, 2 - n), Const) || other->most == 0)) ||
+		!decimal_arithmetic(sign, &sides[0], &sides[1], term))
+		return false;
+	term->may_be_infinite = true;
+	term->pattern =
+		psprintf("IF(ABS($%d) = " KLUSTER_INFINITE_NUMBER ", $%d * %s, %s)", n, n, factor, term->pattern);
+	/* A longer fraction could look like the infinite number. */
+	return !term->has_scales && term->most <= KLUSTER_FINITE_NUMBERS &&
+		   term->scale < (int) strlen(KLUSTER_INFINITE_NUMBER);
+}
+
 static bool
 change_sign(Oid type, bool is_absolute, const KlusterTerm *operand, KlusterTerm *term)
 {
@@ -184,6 +209,8 @@ kluster_arithmetic_term(const KlusterScope *scope, const OpExpr *operation, char
 		return !scope->is_definition && sign == '-' &&
 			   change_sign(operation->opresulttype, false, left, term) &&
 			   kluster_pass_on_nan(term, left, NULL);
+	if (left->may_be_infinite || right->may_be_infinite)
+		return !scope->is_definition && infinite_arithmetic(sign, left, right, term);
 	if (left->form != KLUSTER_INTEGER || right->form != KLUSTER_INTEGER)
 		return !scope->is_definition && decimal_arithmetic(sign, left, right, term) &&
 			   kluster_pass_on_nan(term, left, right);

@@ -54,6 +54,13 @@ shows_in_sums(const KlusterTerm *term, int digits)
 	return is_below_nan(term, digits - 1 - SUMMED_DIGITS) && has_room(term, digits + SUMMED_DIGITS);
 }
 
+/* The test and the guard repeat an operand, unless it is such an operation itself. */
+static int
+repeated_size(const KlusterTerm *operand)
+{
+	return operand == NULL || operand->unguarded != NULL ? 0 : 2 * operand->size;
+}
+
 bool
 kluster_pass_on_nan(KlusterTerm *term, const KlusterTerm *left, const KlusterTerm *right)
 {
@@ -72,6 +79,7 @@ kluster_pass_on_nan(KlusterTerm *term, const KlusterTerm *left, const KlusterTer
 		if (at[1] == '1' ? left->unguarded != NULL : right != NULL && right->unguarded != NULL)
 			*at = '@';
 	term->unguarded = unguarded;
+	term->size += repeated_size(left) + repeated_size(right);
 	term->nan_test = !is_right ? "~1" : left->nan_digits == 0 ? "~2" : "~1 OR ~2";
 	term->pattern =
 		psprintf("IF(%s, IF($1 IS NULL%s, NULL, %s), %s)", term->nan_test,

@@ -10,6 +10,7 @@
 #include "base/assertion.h"
 #include "table/layout/column_layout.h"
 #include "table/options.h"
+#include "table/table_shape.h"
 #include "types/special_value.h"
 
 int
@@ -39,7 +40,9 @@ kluster_lacks_room(Oid relid, AttrNumber number)
 	if ((kluster_column_layout(relid, number) & KLUSTER_WITH_ROOM) != 0)
 		return false;
 	get_atttypetypmodcoll(relid, number, &type, &modifier, &collation);
-	return kluster_type_of(type, modifier, &mapped) && kluster_type_with_room(&mapped) != NULL;
+	return kluster_type_of(type, modifier, &mapped) &&
+		   (mapped.form == KLUSTER_FLOAT ? !kluster_is_managed(relid)
+										 : kluster_type_with_room(&mapped) != NULL);
 }
 
 static List *

@@ -10,6 +10,7 @@
 #include "table/layout/pack.h"
 #include "table/layout/row_size.h"
 #include "table/shape_text.h"
+#include "types/stand_in.h"
 
 /* A longer column can be stored outside of the page. */
 #define SHORT_BYTES 255
@@ -33,6 +34,9 @@ count_column(KlusterRowSize *size, const KlusterColumnShape *column)
 	count_type(size, column->type, !kluster_is_packed(column));
 	for (int part = 0; column->has_layer && part < 3; part++)
 		count_type(size, kluster_stored_type(column), true);
+	/* The catalogs do not have the former type. Its room is counted as that of three longtexts above. */
+	if (column->has_layer && kluster_is_string(column->form))
+		size->at_worst += SHORT_BYTES + 3 - 3 * LONG_BYTES_IN_PAGE;
 	if (column->longest > 0)
 		count_type(size, "longblob", true);
 }
@@ -66,7 +70,7 @@ kluster_row_size(const KlusterTableShape *shape)
 		const KlusterColumnShape *column = kluster_shape_column(shape, primary->columns[i]);
 		int bytes = column == NULL ? 0 : Min(kluster_type_bytes(column->type), KLUSTER_INDEX_BYTES);
 
-		size.in_key += bytes > SHORT_BYTES ? bytes + 2 - LONG_BYTES_IN_PAGE : 0;
+		size.at_worst += bytes > SHORT_BYTES ? bytes + 2 - LONG_BYTES_IN_PAGE : 0;
 	}
 	return size;
 }

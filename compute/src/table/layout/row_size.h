@@ -21,7 +21,7 @@ typedef struct KlusterRowSize
 	int columns;
 	int in_row;
 	int in_page;
-	int in_key; /* further bytes in the page, which long values of the primary key cannot leave */
+	int at_worst; /* further bytes in the page: long values of the primary key, and old values of layers */
 } KlusterRowSize;
 
 /* With its layer and its overflow. */

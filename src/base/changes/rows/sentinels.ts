@@ -11,14 +11,12 @@ export const floatSentinels: ReadonlyMap<string, string> = new Map([
   ['1.7976931348621163e+308', 'NaN'],
 ]);
 
-const mostDigits = 65;
-
 export const specialMoment = (stored: string): string | null => moments.get(stored) ?? null;
 
 export const specialFloat = (stored: string): string | null => floatSentinels.get(stored) ?? null;
 
-/** NaN has all digits of its MySQL column, unless this is an overlay, which always has the most. */
+/** NaN has all digits of its MySQL column. */
 export function specialDecimal(stored: string, precision: number): string | null {
-  const fills = stored.replace('.', '').length === precision || precision === mostDigits;
+  const fills = stored.replace('.', '').length === precision;
   return fills && /^9780970780314150{12,}(?:\.0+)?$/u.test(stored) ? 'NaN' : null;
 }

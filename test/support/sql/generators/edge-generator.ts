@@ -19,6 +19,8 @@ const moments = [
   '2023-05-06',
   '0001-01-01',
   '9999-12-31 23:59:59',
+  'infinity',
+  '-infinity',
 ];
 const times = [...fractions.map((end) => `00:00:${end}`), '23:59:59.7', '24:00'];
 const numbers = [
@@ -36,6 +38,15 @@ const numbers = [
   '999.9',
   '-999.9',
 ];
+const largeFloats = [
+  'NaN',
+  'Infinity',
+  '-Infinity',
+  '1.7976931348623157e308',
+  '-1.7976931348623157e308',
+  '1e308',
+  '1',
+];
 const texts = ['', ' ', 'a', 'a ', 'ab', 'ab ', 'abc', 'aB', 'é'];
 
 const families: readonly Family[] = [
@@ -45,14 +56,7 @@ const families: readonly Family[] = [
     stored: moments,
     filler: `timestamp '2023-01-01' + g * interval '25 hours'`,
     types: ['date', 'timestamp', 'timestamp', 'timestamptz', 'timestamp(3)'],
-    searched: [
-      ...moments,
-      'infinity',
-      '-infinity',
-      '10000-01-01',
-      '9999-12-31 23:59:59.7',
-      '0001-12-31 23:59:59.7 BC',
-    ],
+    searched: [...moments, '10000-01-01', '9999-12-31 23:59:59.7', '0001-12-31 23:59:59.7 BC'],
   },
   {
     table: 'edge_time',
@@ -69,6 +73,22 @@ const families: readonly Family[] = [
     filler: 'g - 100',
     types: ['numeric', 'numeric', 'numeric::bigint', 'real', 'float8'],
     searched: [...numbers, '999.94', '999.96', '-999.96', '70000', '-70000', '1.00000000000000000001'],
+  },
+  {
+    table: 'edge_nan',
+    columns: ['numeric(4,1)', 'numeric(30,1)', 'numeric(60,3)', 'real'],
+    stored: ['NaN', '999.9', '-999.9', '0'],
+    filler: 'g - 100',
+    types: ['numeric'],
+    searched: ['NaN', 'Infinity', '-Infinity', '999.9', '978097078031415e12', '1e34', '-1e37'],
+  },
+  {
+    table: 'edge_float',
+    columns: ['float8', 'float8'],
+    stored: largeFloats,
+    filler: 'g - 100',
+    types: ['float8'],
+    searched: largeFloats,
   },
   {
     table: 'edge_text',
