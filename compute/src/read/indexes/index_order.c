@@ -58,7 +58,7 @@ has_native_order(PlannerInfo *root, KlusterIndexOrder *order, const KlusterIndex
 
 	if (bms_is_member(part, index->prefixes) || kluster_sort_expression(rel, pathkey) != member->em_expr)
 		return false;
-	if ((order->splits_nulls || order->misplaced != NULL) && has_overflow)
+	if ((order->splits_nulls || order->has_runs) && has_overflow)
 		return false;
 	if (!kluster_sorts_nulls_alike(root, rel, pathkey, kluster_rel(rel)->remote))
 	{
