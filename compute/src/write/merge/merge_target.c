@@ -4,7 +4,6 @@
 #include "access/relation.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_namespace.h"
-#include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "parser/parse_node.h"
 #include "utils/catcache.h"
@@ -125,7 +124,8 @@ kluster_watch_merge_targets(void)
 	HeapTuple any;
 	CatCache *names;
 
-	if (hash_name != NULL || !OidIsValid(MyDatabaseId))
+	/* The messenger has a MyDatabaseId while it commits, but no catalogs (cluster/notify/delivery.c). */
+	if (hash_name != NULL || !criticalRelcachesBuilt)
 		return;
 	setup_parser_errposition_callback(&position, NULL, -1);
 	cancel_parser_errposition_callback(&position);
