@@ -11,6 +11,11 @@ CREATE FUNCTION kluster.shown_pages(relation oid, pages integer) RETURNS integer
 GRANT EXECUTE ON FUNCTION kluster.shown_pages(oid, integer) TO PUBLIC;
 COMMENT ON FUNCTION kluster.shown_pages(oid, integer) IS 'What queries read as pg_class.relpages.';
 
+CREATE FUNCTION kluster.checked_border(relation oid, border tid, is_behind boolean) RETURNS tid
+	AS 'MODULE_PATHNAME', 'kluster_checked_border' LANGUAGE C STRICT IMMUTABLE PARALLEL SAFE;
+GRANT EXECUTE ON FUNCTION kluster.checked_border(oid, tid, boolean) TO PUBLIC;
+COMMENT ON FUNCTION kluster.checked_border(oid, tid, boolean) IS 'Refuses a range of ctid that means single rows of a table with a primary key.';
+
 CREATE FUNCTION kluster.listed_children(relation oid, has_children boolean) RETURNS boolean
 	AS 'MODULE_PATHNAME', 'kluster_listed_children' LANGUAGE C STRICT STABLE PARALLEL SAFE;
 CREATE FUNCTION kluster.is_listed(classid oid, objid oid, wished_parts integer, names text) RETURNS boolean

@@ -557,13 +557,13 @@ process_utility(PlannedStmt *planned, const char *source, bool read_only, Proces
 static void
 access_object(ObjectAccessType access, Oid class, Oid object, int column, void *argument)
 {
-	/* First, because a library for security may refuse the access, and a drop has effects on the shards. */
+	/* The body of a function is analyzed without the hook for that. */
+	kluster_end_merge_disguise();
+	/* Before the rest, because a library for security may refuse the access, and a drop has effects on the shards. */
 	if (other_access != NULL)
 		other_access(access, class, object, column, argument);
 	if (class == RelationRelationId && column == 0 && (access == OAT_DROP || access == OAT_TRUNCATE))
 		kluster_refuse_with_pending(object, access == OAT_DROP ? "DROP TABLE" : "TRUNCATE");
-	/* The body of a function is analyzed without the hook for that. */
-	kluster_end_merge_disguise();
 	kluster_track_access(access, class, object, column);
 	kluster_note_for_statistics(access, class, object, column);
 	if (access == OAT_POST_CREATE || access == OAT_POST_ALTER)

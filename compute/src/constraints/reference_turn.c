@@ -37,7 +37,7 @@ add_turn(KlusterKeyLogs *statement, int changes)
 		ExecASTruncateTriggers(statement->estate, statement->carrier);
 }
 
-/* New values are checked after the last turn, unless the triggers of their own rows or the actions of another WITH query would run before that. */
+/* New values are checked after the last turn, unless the triggers of their own rows or the actions of another WITH query or WHEN clause would run before that. */
 static bool
 needs_turn(const KlusterKeyLog *log)
 {
@@ -47,7 +47,8 @@ needs_turn(const KlusterKeyLog *log)
 		return true;
 	if (log->statement->acting != NULL || kluster_is_deferred_key(log->reference->key))
 		return false;
-	return log->meets_triggers || (planned != NULL && planned->hasModifyingCTE);
+	return log->meets_triggers ||
+		   (planned != NULL && (planned->hasModifyingCTE || planned->commandType == CMD_MERGE));
 }
 
 void

@@ -269,9 +269,3 @@ kluster_changes_need_branches(void)
 			return true;
 	return false;
 }
-
-EState *
-kluster_changing_statement(void)
-{
-	return changing == NIL ? NULL : llast(changing);
-}

@@ -38,9 +38,6 @@ extern void kluster_begin_changing(EState *estate);
 /* Is a statement running that changes rows one by one? */
 extern bool kluster_is_changing_rows(void);
 
-/* The innermost one; NULL: none. */
-extern EState *kluster_changing_statement(void);
-
 /* All changes of the statement are made and checked. */
 extern void kluster_finish_changing(EState *estate);
 

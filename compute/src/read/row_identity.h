@@ -6,6 +6,7 @@
 
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "nodes/execnodes.h"
 #include "nodes/pathnodes.h"
 
@@ -52,8 +53,8 @@ extern void kluster_append_key(StringInfo out, KlusterIdentity *identity, TupleT
 /* Appends the condition that identifies the row from the subplan. */
 extern void kluster_append_identity(StringInfo out, KlusterIdentity *identity, TupleTableSlot *delivered);
 
-/* No row has the offset 0, in which the ranges of readers overlap (ctid_range.h). */
-#define KLUSTER_ROWS_OF_CTID_PAGE 65535
+/* As in PostgreSQL, offsets go from 1 to this. The ranges of readers rely on both ends (ctid_range.h). */
+#define KLUSTER_ROWS_OF_CTID_PAGE MaxHeapTuplesPerPage
 
 /* The number of a row is passed on as its ctid. */
 static inline uint64
@@ -63,7 +64,7 @@ kluster_row_number(ItemPointer row)
 		   ItemPointerGetOffsetNumberNoCheck(row);
 }
 
-/* Raises an error if the number needs more than the 48 bits of a ctid. */
+/* Raises an error if the number is behind the last page. */
 extern void kluster_set_row_number(ItemPointer row, uint64 number);
 
 /* Does the table that an UPDATE or DELETE names have triggers with transition tables, which need all changed rows? */

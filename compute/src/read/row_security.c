@@ -90,6 +90,22 @@ secure_table(Query *query, int number, Securing *securing)
 	securing->applies = securing->applies || applies;
 }
 
+/* The rewriter has added the policies of the target (write/merge/merge_target.h), but cannot tell that they lead back to it. */
+static void
+secure_parts_of_merge(Query *merge, Securing *securing)
+{
+	RangeTblEntry *target = rt_fetch(merge->resultRelation, merge->rtable);
+	List *policies = list_make2(target->securityQuals, merge->withCheckOptions);
+
+	target->securityQuals = merge->withCheckOptions = NIL;
+	(void) query_tree_walker(merge, secure_node, securing, 0);
+	securing->active = lappend_oid(securing->active, target->relid);
+	(void) secure_node((Node *) policies, securing);
+	securing->active = list_delete_last(securing->active);
+	target->securityQuals = linitial(policies);
+	merge->withCheckOptions = lsecond(policies);
+}
+
 static bool
 secure_node(Node *node, void *securing)
 {
@@ -98,7 +114,10 @@ secure_node(Node *node, void *securing)
 	if (!IsA(node, Query))
 		return expression_tree_walker(node, secure_node, securing);
 	/* First what is there already, because the subqueries of policies are secured when they are added. */
-	(void) query_tree_walker(castNode(Query, node), secure_node, securing, 0);
+	if (castNode(Query, node)->commandType == CMD_MERGE)
+		secure_parts_of_merge(castNode(Query, node), securing);
+	else
+		(void) query_tree_walker(castNode(Query, node), secure_node, securing, 0);
 	for (int i = 1; i <= list_length(castNode(Query, node)->rtable); i++)
 		secure_table(castNode(Query, node), i, securing);
 	return false;

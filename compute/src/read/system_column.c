@@ -8,6 +8,7 @@
 #include "catalog/pg_type.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
+#include "optimizer/prep.h"
 #include "parser/parse_coerce.h"
 #include "parser/parsetree.h"
 #include "utils/fmgroids.h"
@@ -55,17 +56,27 @@ kluster_ctid_spacing(Oid relid)
 						 : (KlusterCtidSpacing){bound->modulus, bound->remainder};
 }
 
-/* The plan of an UPDATE or DELETE has the ctid anyway (candidates.h). */
+/* The plan has the ctid of a table anyway if it changes or locks its rows (candidates.h). Returns the table that the query names, or 0. */
+static Index
+locked_table(const PlannerInfo *root, Index table)
+{
+	const PlanRowMark *mark = get_plan_rowmark(root->rowMarks, table);
+
+	if (bms_is_member(table, root->all_result_relids))
+		return root->parse->resultRelation;
+	return mark != NULL && mark->strength != LCS_NONE ? mark->prti : 0;
+}
+
 static bool
-change_reads_ctid(const Query *change)
+reads_ctid(const Query *query, Index table)
 {
 	Bitmapset *used = NULL;
 	ListCell *cell;
 
-	foreach(cell, change->targetList)
-		if (!lfirst_node(TargetEntry, cell)->resjunk)
-			pull_varattnos(lfirst(cell), change->resultRelation, &used);
-	pull_varattnos((Node *) change->jointree, change->resultRelation, &used);
+	foreach(cell, query->targetList)
+		if (!lfirst_node(TargetEntry, cell)->resjunk || lfirst_node(TargetEntry, cell)->ressortgroupref != 0)
+			pull_varattnos(lfirst(cell), table, &used);
+	pull_varattnos((Node *) query->jointree, table, &used);
 	return bms_is_member(SelfItemPointerAttributeNumber - FirstLowInvalidHeapAttributeNumber, used);
 }
 
@@ -73,13 +84,14 @@ change_reads_ctid(const Query *change)
 static Bitmapset *
 read_columns(PlannerInfo *root, RelOptInfo *rel)
 {
+	Index locked = locked_table(root, rel->relid);
 	Bitmapset *used = NULL;
 	ListCell *cell;
 
 	pull_varattnos((Node *) rel->reltarget->exprs, rel->relid, &used);
 	used = bms_int_members(used, kluster_named_columns(root, rel->relid));
-	if (bms_is_member(rel->relid, root->all_result_relids) && kluster_names_ctid(root, rel->relid) &&
-		!root->hasLateralRTEs && !change_reads_ctid(root->parse))
+	if (locked != 0 && kluster_names_ctid(root, rel->relid) && !root->hasLateralRTEs &&
+		!reads_ctid(root->parse, locked))
 		used = bms_del_member(used, SelfItemPointerAttributeNumber - FirstLowInvalidHeapAttributeNumber);
 	foreach(cell, rel->baserestrictinfo)
 		pull_varattnos((Node *) lfirst_node(RestrictInfo, cell)->clause, rel->relid, &used);

@@ -21,6 +21,7 @@
 #include "catalog/index.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_inherits.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_statistic.h"
@@ -57,7 +58,7 @@
 #define HIDDEN_KIND '-'
 
 /* DuckDB opens a further connection for each 1,000 pages. These would gain nothing, and cannot import its snapshot while others write. */
-#define MOST_SHOWN_PAGES 1000
+#define MOST_DUCKDB_PAGES 1000
 
 /* A loop over all sequences would fail at the one that numbers large objects. */
 static bool
@@ -123,12 +124,21 @@ Datum
 kluster_shown_pages(PG_FUNCTION_ARGS)
 {
 	Oid relid = PG_GETARG_OID(0);
-	int32 pages = PG_GETARG_INT32(1);
+	int64 pages = 0;
+	ListCell *cell;
 
-	PG_RETURN_INT32((pages < 0 && kluster_is_distributed(relid)) ||
-							(pages > MOST_SHOWN_PAGES && kluster_is_sharded(relid))
-						? MOST_SHOWN_PAGES
-						: pages);
+	if (PG_GETARG_INT32(1) >= 0 || !kluster_is_distributed(relid))
+		PG_RETURN_DATUM(PG_GETARG_DATUM(1));
+	foreach(cell, find_inheritance_children(relid, NoLock))
+	{
+		HeapTuple part = SearchSysCache1(RELOID, ObjectIdGetDatum(lfirst_oid(cell)));
+
+		if (!HeapTupleIsValid(part))
+			continue;
+		pages += ((Form_pg_class) GETSTRUCT(part))->relpages;
+		ReleaseSysCache(part);
+	}
+	PG_RETURN_INT32(Min(pages, PG_INT32_MAX));
 }
 
 PG_FUNCTION_INFO_V1(kluster_shown_triggers);
@@ -180,6 +190,7 @@ typedef struct Replacement
 	Oid pages_function;
 	Oid children_function;
 	Oid list_function;
+	bool sums_pages;	 /* not if the query also finds the parts, which would count twice */
 	bool replaces_calls; /* see shown_index.h */
 } Replacement;
 
@@ -197,6 +208,33 @@ source_of(const Var *column, const Replacement *replacement)
 			   : rt_fetch(column->varno, query->rtable);
 }
 
+/* DuckDB does not name itself, so its query for tables is known by the names of its columns. */
+static bool
+is_from_duckdb(const Query *query)
+{
+	static const char *const names[] = {"namespace_id", "relpages", "type_modifier", "ndim"};
+	size_t found = 0;
+	const ListCell *cell;
+
+	foreach(cell, query->targetList)
+	{
+		const char *name = lfirst_node(TargetEntry, cell)->resname;
+
+		found += found < lengthof(names) && name != NULL && strcmp(name, names[found]) == 0;
+	}
+	return found == lengthof(names);
+}
+
+static Node *
+pages_for_duckdb(Node *pages)
+{
+	Const *most =
+		makeConst(INT4OID, -1, InvalidOid, sizeof(int32), Int32GetDatum(MOST_DUCKDB_PAGES), false, true);
+
+	return (Node *) makeFuncExpr(F_INT4SMALLER, INT4OID, list_make2(pages, most), InvalidOid, InvalidOid,
+								 COERCE_EXPLICIT_CALL);
+}
+
 /* The function that replaces the column; InvalidOid if the column is not replaced. */
 static Oid
 function_for(const Var *column, const Replacement *replacement)
@@ -207,7 +245,8 @@ function_for(const Var *column, const Replacement *replacement)
 		return InvalidOid;
 	if (column->varattno == Anum_pg_class_relkind)
 		return replacement->kind_function;
-	if (column->varattno == Anum_pg_class_relpages)
+	if (column->varattno == Anum_pg_class_relpages &&
+		(replacement->sums_pages || is_from_duckdb(linitial(replacement->queries))))
 		return replacement->pages_function;
 	if (column->varattno == Anum_pg_class_relhassubclass)
 		return replacement->children_function;
@@ -380,6 +419,9 @@ replace_columns(Node *node, void *context)
 		is_inherited_flag((Var *) node, replacement))
 		return shown_inherited_flag((Var *) node, replacement->list_function);
 	function = IsA(node, Var) ? function_for((Var *) node, replacement) : InvalidOid;
+	if (OidIsValid(function) && function == replacement->pages_function &&
+		is_from_duckdb(linitial(replacement->queries)))
+		return pages_for_duckdb(shown((Var *) node, function));
 	if (OidIsValid(function))
 		return shown((Var *) node, function);
 	if (OidIsValid(replacement->kind_function) && IsA(node, Var) && is_object_type((Var *) node, replacement))
@@ -429,6 +471,7 @@ show_whole_tables(Query *query, Replacement *replacement)
 
 	kluster_hide_unlisted_rows(query, &wish);
 	replacement->list_function = listed_kind;
+	replacement->sums_pages = wish.parts == KLUSTER_NAMED_PARTS && (wish.as_ordinary || wish.names_relation);
 	if (!wish.as_ordinary || !OidIsValid(listed_kind))
 		return;
 	replacement->kind_function = listed_kind;

@@ -732,7 +732,9 @@ store_in_right_part(EState *estate, ResultRelInfo *target, TupleTableSlot *slot)
 	if (part == NULL)
 		return store_row(estate, target, slot);
 	kluster_inserter(part)->moved_to = RelationGetRelid(part->ri_RelationDesc);
+	kluster_inserter(part)->birth = modify->birth;
 	stored = store_row(estate, part, row);
+	kluster_inserter(part)->birth = NULL;
 	kluster_return_from(modify, target, kluster_inserter(part)->moved_to);
 	if (modify->upsert != NULL && modify->upsert->has_insert_triggers)
 		target->ri_TrigDesc->trig_insert_after_row = stored == row;

@@ -364,6 +364,18 @@ log_references(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pla
 	kluster_log_change(logs, &before, after);
 }
 
+static int
+key_orders(const KlusterModify *modify)
+{
+	bool is_referenced = kluster_is_referenced(modify->references);
+
+	if (modify->owner->operation != CMD_MERGE)
+		return KLUSTER_ORDER_OF_VALUES | (is_referenced ? KLUSTER_REAL_ORDER : 0);
+	if (is_referenced || modify->estate->es_plannedstmt->hasModifyingCTE)
+		return KLUSTER_REAL_ORDER;
+	return KLUSTER_REAL_ORDER | KLUSTER_ORDER_OF_VALUES | KLUSTER_EITHER_ORDER;
+}
+
 static void
 note_key_change(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *after)
 {
@@ -371,8 +383,7 @@ note_key_change(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *af
 
 	if (!kluster_has_inner_changes(modify))
 		kluster_note_key_change(&modify->owner->ps, modify->written_keys, target->ri_oldTupleSlot, after,
-								KLUSTER_ORDER_OF_VALUES |
-									(kluster_is_referenced(modify->references) ? KLUSTER_REAL_ORDER : 0));
+								key_orders(modify));
 	MemoryContextSwitchTo(caller);
 }
 

@@ -89,7 +89,16 @@ changes_key(KlusterModify *modify, const ResultRelInfo *target, TupleTableSlot *
 	return false;
 }
 
-/* Without BEFORE triggers, PostgreSQL checks the new row before it asks for the lock. */
+void
+kluster_check_unlocked_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *after)
+{
+	if (modify->relation->rd_rel->relispartition && !OidIsValid(kluster_table_of_part(after->tts_tableOid)) &&
+		!ExecPartitionCheck(target, after, modify->estate, false))
+		return;
+	kluster_check_policies(modify, target, after, WCO_RLS_UPDATE_CHECK);
+	kluster_check_constraints(modify, target, after, modify->estate);
+}
+
 static void
 check_before_lock(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *row)
 {
@@ -102,11 +111,7 @@ check_before_lock(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *
 		after->tts_values[lfirst_int(cell) - 1] =
 			slot_getattr(row, foreach_current_index(cell) + 1, &after->tts_isnull[lfirst_int(cell) - 1]);
 	ExecStoreVirtualTuple(after)->tts_tableOid = before.t_tableOid;
-	if (modify->relation->rd_rel->relispartition && !OidIsValid(kluster_table_of_part(before.t_tableOid)) &&
-		!ExecPartitionCheck(target, after, modify->estate, false))
-		return;
-	kluster_check_policies(modify, target, after, WCO_RLS_UPDATE_CHECK);
-	kluster_check_constraints(modify, target, after, modify->estate);
+	kluster_check_unlocked_row(modify, target, after);
 }
 
 /* The row is checked again after the lock, which no function must be able to tell. */

@@ -17,6 +17,9 @@ extern void kluster_find_candidates(ModifyTableState *state);
 
 extern ResultRelInfo *kluster_target_of_row(ModifyTableState *state, TupleTableSlot *row);
 
+/* Without BEFORE triggers, PostgreSQL checks the new row in this way before it asks for the lock. */
+extern void kluster_check_unlocked_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *after);
+
 /* What the plan delivers for the newest version of the row that was locked last; NULL: nothing. */
 extern TupleTableSlot *
 kluster_check_row_again(ModifyTableState *state, KlusterModify *found_by, TupleTableSlot *row);

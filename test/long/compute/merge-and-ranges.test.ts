@@ -57,6 +57,14 @@ describe.each([
     expect((await owner.query(`SELECT n FROM ${name}`)).rows).toEqual([{ n: 600 }]);
   });
 
+  test('parameters of a range cannot name single rows of a table with a key', async () => {
+    const session = await node.session();
+    await session.query(`CREATE TABLE ${table}_single (id int PRIMARY KEY) WITH (${options})`);
+    await session.query('SET plan_cache_mode = force_generic_plan');
+    const sql = `SELECT id FROM ${table}_single WHERE ctid BETWEEN $1 AND $1`;
+    await expect(session.query(sql, ['(0,2)'])).rejects.toMatchObject({ code: '0A000' });
+  });
+
   test.each([
     ['keyed', 'PRIMARY KEY'],
     ['keyless', ''],
@@ -67,17 +75,22 @@ describe.each([
     await first.query(`CREATE TABLE ${name} (id int ${key}) WITH (${options})`);
     await first.query(`INSERT INTO ${name} SELECT generate_series(1, $1::int)`, [total]);
     await first.query(`ANALYZE ${name}`);
-    const pages = await first.query('SELECT relpages FROM pg_class WHERE relname = $1', [name]);
-    expect(pages.rows).toEqual([{ relpages: 1000 }]);
+    const pages = async (columns: string): Promise<number | undefined> => {
+      const sql = `SELECT ${columns} FROM pg_class WHERE relname = $1`;
+      return (await first.query<{ relpages: number }>(sql, [name])).rows[0]?.relpages;
+    };
+    expect(await pages('relpages')).toBeGreaterThan(1000);
+    // The names by which DuckDB's query is known.
+    expect(await pages('0 AS namespace_id, relpages, 0 AS type_modifier, 0 AS ndim')).toBe(1000);
     for (const session of [first, second])
       await session.query('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY');
     const { rows } = await first.query<{ id: string }>('SELECT pg_export_snapshot() AS id');
     await second.query(`SET TRANSACTION SNAPSHOT '${rows[0]?.id ?? ''}'`);
     let ids: number[] = [];
     let read = 0;
-    for (let page = 0; page < 10; page += 1) {
-      const session = page % 2 === 0 ? second : first;
-      const range = `'(${String(page)},0)'::tid AND '(${String(page + 1)},0)'::tid`;
+    for (let page = 0; page < 1000; page += 100) {
+      const session = page % 200 === 0 ? second : first;
+      const range = `'(${String(page)},0)'::tid AND '(${String(page + 100)},0)'::tid`;
       const work = await shardWork(session, async () => {
         const found = await session.query<{ id: number }>(
           `SELECT id FROM ${name} WHERE ctid BETWEEN ${range}`,

@@ -7,16 +7,19 @@
 #include "catalog/pg_operator.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
+#include "parser/parse_func.h"
 #include "parser/parsetree.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 
 #include "base/compat.h"
+#include "base/sibling_column.h"
 #include "read/indexes/ctid_range.h"
 #include "read/relation.h"
 #include "read/row_identity.h"
 #include "read/system_column.h"
+#include "table/shown/shown_function.h"
 #include "table/table_shape.h"
 
 typedef struct Bound
@@ -24,6 +27,7 @@ typedef struct Bound
 	ListCell *column; /* among the operands */
 	Node *value;
 	bool is_upper;
+	bool is_behind; /* the border is behind the row at this value, and not before it */
 } Bound;
 
 static bool
@@ -49,6 +53,8 @@ read_bound(Node *condition, Bound *bound)
 		const Var *column = list_nth(operands, side);
 
 		*bound = (Bound){list_nth_cell(operands, side), list_nth(operands, 1 - side), is_less == (side == 0)};
+		bound->is_behind =
+			bound->is_upper == (operator== TIDLessEqOperator || operator== TIDGreaterEqOperator);
 		if (IsA(column, Var) && column->varattno == SelfItemPointerAttributeNumber &&
 			column->varlevelsup == 0)
 			return !varies(bound->value, NULL) && !contain_volatile_functions(bound->value);
@@ -57,30 +63,119 @@ read_bound(Node *condition, Bound *bound)
 }
 
 /* One table without row numbers decides for a whole hierarchy, so that all ranges agree. */
-static bool
-lacks_ctid(const RangeTblEntry *entry)
+static Oid
+table_without_ctid(const RangeTblEntry *entry)
 {
 	ListCell *cell;
 
 	if (entry->rtekind != RTE_RELATION)
-		return false;
+		return InvalidOid;
 	foreach(cell, entry->inh ? find_all_inheritors(entry->relid, AccessShareLock, NULL)
 							 : list_make1_oid(entry->relid))
 		if (kluster_is_sharded(lfirst_oid(cell)) && kluster_table(lfirst_oid(cell))->row_column == NULL)
+			return lfirst_oid(cell);
+	return InvalidOid;
+}
+
+/* A border inside the first page means certain rows, and not a share of the table. */
+static void
+check_border(Oid relid, Datum value, bool is_behind)
+{
+	ItemPointer border = (ItemPointer) DatumGetPointer(value);
+	int rows_before = ItemPointerGetOffsetNumberNoCheck(border) - !is_behind;
+
+	if (ItemPointerGetBlockNumberNoCheck(border) == 0 && rows_before > 0 &&
+		rows_before < MaxHeapTuplesPerPage)
+		kluster_refuse_system_column(relid, SelfItemPointerAttributeNumber);
+}
+
+PG_FUNCTION_INFO_V1(kluster_checked_border);
+
+Datum
+kluster_checked_border(PG_FUNCTION_ARGS)
+{
+	if (kluster_is_sharded(PG_GETARG_OID(0)))
+		check_border(PG_GETARG_OID(0), PG_GETARG_DATUM(1), PG_GETARG_BOOL(2));
+	PG_RETURN_DATUM(PG_GETARG_DATUM(1));
+}
+
+static Expr *
+call(Oid function, List *arguments)
+{
+	return (Expr *) makeFuncExpr(function, get_func_rettype(function), arguments, InvalidOid, C_COLLATION_OID,
+								 COERCE_EXPLICIT_CALL);
+}
+
+/* The value, which is checked as soon as it is known. */
+static Node *
+checked_value(Oid relid, const Bound *bound)
+{
+	Oid types[] = {OIDOID, TIDOID, BOOLOID};
+	Const *table = makeConst(OIDOID, -1, InvalidOid, sizeof(Oid), ObjectIdGetDatum(relid), false, true);
+	Oid function;
+
+	if (IsA(bound->value, Const) && !castNode(Const, bound->value)->constisnull)
+	{
+		check_border(relid, castNode(Const, bound->value)->constvalue, bound->is_behind);
+		return bound->value;
+	}
+	function = LookupFuncName(list_make2(makeString("kluster"), makeString("checked_border")),
+							  lengthof(types), types, true);
+	/* The database still has an earlier version of the extension. */
+	if (!OidIsValid(function))
+		kluster_refuse_system_column(relid, SelfItemPointerAttributeNumber);
+	return (Node *) call(function, list_make3(table, bound->value, makeBoolConst(bound->is_behind, false)));
+}
+
+static bool
+has_outer_join(const Query *query)
+{
+	const ListCell *cell;
+
+	foreach(cell, query->rtable)
+		if (lfirst_node(RangeTblEntry, cell)->rtekind == RTE_JOIN &&
+			IS_OUTER_JOIN(lfirst_node(RangeTblEntry, cell)->jointype))
 			return true;
 	return false;
 }
 
-/* Such a bound means certain rows, and not a share of the table. */
-static bool
-divides_first_page(const Node *value)
+/* CASE WHEN tableoid IS NOT NULL THEN '(0,1)' END, or only the constant if there always is a row. */
+static Expr *
+first_place(const Query *query, const Var *column)
 {
-	const Const *constant = (const Const *) value;
-	uint64 number = IsA(value, Const) && !constant->constisnull
-						? kluster_row_number((ItemPointer) DatumGetPointer(constant->constvalue))
-						: 0;
+	ItemPointer place = palloc(sizeof(ItemPointerData));
+	NullTest *exists = makeNode(NullTest);
+	CaseWhen *when = makeNode(CaseWhen);
+	CaseExpr *choice = makeNode(CaseExpr);
 
-	return number > FirstOffsetNumber && number < MaxHeapTuplesPerPage;
+	ItemPointerSet(place, 0, FirstOffsetNumber);
+	exists->arg = (Expr *) kluster_sibling_oid(column, TableOidAttributeNumber);
+	exists->nulltesttype = IS_NOT_NULL;
+	when->expr = (Expr *) exists;
+	when->result =
+		(Expr *) makeConst(TIDOID, -1, InvalidOid, sizeof(*place), PointerGetDatum(place), false, false);
+	choice->casetype = TIDOID;
+	choice->args = list_make1(when);
+	choice->defresult = (Expr *) makeNullConst(TIDOID, -1, InvalidOid);
+	return has_outer_join(query) ? (Expr *) choice : when->result;
+}
+
+static void
+replace_operands(const Query *query, OpExpr *condition, const Bound *bound)
+{
+	const Var *column = lfirst_node(Var, bound->column);
+	Oid relid = table_without_ctid(rt_fetch(column->varno, query->rtable));
+	ListCell *cell;
+
+	foreach(cell, OidIsValid(relid) ? condition->args : NIL)
+		lfirst(cell) =
+			cell == bound->column ? (Node *) first_place(query, column) : checked_value(relid, bound);
+}
+
+static bool
+is_bound(Node *node)
+{
+	return read_bound(node, &(Bound){NULL});
 }
 
 static bool
@@ -95,18 +190,16 @@ place_rows(Node *node, void *around)
 		Query *query = castNode(Query, node);
 
 		return (query->commandType == CMD_SELECT || query->commandType == CMD_INSERT) &&
-			   !query->hasModifyingCTE && query_tree_walker(query, place_rows, query, 0);
+			   !query->hasModifyingCTE &&
+			   query_tree_walker(query, place_rows, query, QTW_EXAMINE_RTES_BEFORE);
 	}
-	if (read_bound(node, &bound) && !divides_first_page(bound.value) &&
-		lacks_ctid(rt_fetch(lfirst_node(Var, bound.column)->varno, ((Query *) around)->rtable)))
+	if (IsA(node, RangeTblEntry))
 	{
-		ItemPointer place = palloc(sizeof(ItemPointerData));
-
-		/* Not the first place, so that a range which ends there is not taken for the whole table. */
-		ItemPointerSet(place, 0, FirstOffsetNumber + 1);
-		lfirst(bound.column) =
-			makeConst(TIDOID, -1, InvalidOid, sizeof(*place), PointerGetDatum(place), false, false);
+		kluster_examine_body(castNode(RangeTblEntry, node), is_bound);
+		return false;
 	}
+	if (read_bound(node, &bound))
+		replace_operands(around, castNode(OpExpr, node), &bound);
 	return expression_tree_walker(node, place_rows, around);
 }
 
@@ -114,13 +207,6 @@ void
 kluster_place_rows_in_first_page(Query *query)
 {
 	(void) place_rows((Node *) query, NULL);
-}
-
-static Expr *
-call(Oid function, List *arguments)
-{
-	return (Expr *) makeFuncExpr(function, get_func_rettype(function), arguments, InvalidOid, C_COLLATION_OID,
-								 COERCE_EXPLICIT_CALL);
 }
 
 static Expr *

@@ -27,8 +27,7 @@
 typedef struct Findings
 {
 	KlusterListWish wish;
-	bool reads_kind; /* in another way than by a test */
-	bool names_relation;
+	bool reads_kind;		/* in another way than by a test */
 	bool needs_ordinary;	/* a test would miss the table if it were partitioned */
 	bool needs_partitioned; /* a condition looks for this kind */
 	bool reads_partition_keys;
@@ -190,7 +189,7 @@ enter_operator(Search *search, Oid operator, List * operands)
 
 	search->is_exact = strcmp(name, "=") == 0;
 	search->selects &= name[0] != '!' && strcmp(name, "<>") != 0 && !is_false;
-	search->found->names_relation |=
+	search->found->wish.names_relation |=
 		search->is_exact && !contain_var_clause(right) && list_length(search->queries) == 1 &&
 		(is_column(search, left, Anum_pg_class_oid) || is_column(search, left, Anum_pg_class_relname));
 }
@@ -327,10 +326,10 @@ kluster_list_wish(Query *query)
 
 	(void) visit((Node *) query, &(Search){.found = &found, .selects = true});
 	/* The test may come later: on a translation of the kind, or in the client. */
-	wish->is_list |= found.reads_kind && !found.needs_partitioned && !found.names_relation;
+	wish->is_list |= found.reads_kind && !found.needs_partitioned && !wish->names_relation;
 	/* A statement that asks for partitions may add their figures up itself. A list of ordinary tables finds none in pg_inherits. */
 	adds_children =
-		found.reads_children && (found.needs_partitioned || (found.names_relation && !wish->is_list));
+		found.reads_children && (found.needs_partitioned || (wish->names_relation && !wish->is_list));
 	if (found.reads_figures &&
 		(wish->parts != KLUSTER_NAMED_PARTS || adds_children || found.reads_partition_keys))
 		wish->parts = KLUSTER_ALL_PARTS;

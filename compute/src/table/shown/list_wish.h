@@ -18,8 +18,9 @@ typedef enum KlusterWishedParts
 
 typedef struct KlusterListWish
 {
-	bool is_list;	  /* it tells tables or indexes from other relations by pg_class.relkind */
-	bool as_ordinary; /* it is a list that does not tell partitioned tables from their partitions */
+	bool is_list;		 /* it tells tables or indexes from other relations by pg_class.relkind */
+	bool as_ordinary;	 /* it is a list that does not tell partitioned tables from their partitions */
+	bool names_relation; /* it asks for certain ones */
 	KlusterWishedParts parts;
 	List *names; /* constants and parameters that may name a part, or the schema of the extension */
 } KlusterListWish;

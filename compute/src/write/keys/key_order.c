@@ -39,6 +39,7 @@ typedef struct Order
 	TupleTableSlot *entry;
 	Tuplesortstate *entries; /* NULL: they are checked */
 	int64 turns;
+	bool allows_either;
 	MemoryContextCallback forget;
 } Order;
 
@@ -136,6 +137,8 @@ note_change(const PlanState *part, const KlusterWrittenKey *written, TupleTableS
 		add_entry(part, written, former, GIVES_UP);
 	if (direction != 0 && present != NULL)
 		add_entry(part, written, present, deeds);
+	if (direction != 0 && (orders & KLUSTER_EITHER_ORDER))
+		order_of(part->state, written)->allows_either = true;
 }
 
 void
@@ -171,6 +174,8 @@ check_entries(const Order *order, MemoryContext scratch)
 	const KlusterIndexRow *last = NULL;
 	int64 part = 0;
 	int earlier = 0;
+	bool fails_in_turn = false;
+	bool fails_by_values = false;
 
 	tuplesort_performsort(order->entries);
 	while (tuplesort_gettupleslot(order->entries, true, false, order->entry, NULL))
@@ -191,8 +196,10 @@ check_entries(const Order *order, MemoryContext scratch)
 		if (part != DatumGetInt64(value.values[order->width + PART]))
 			earlier = (earlier & TAKES) ? TAKES | TAKES_IN_TURN : 0;
 		part = DatumGetInt64(value.values[order->width + PART]);
-		if (((deeds & GIVES_UP) && (earlier & (TAKES_IN_TURN | TAKES_FROM_BELOW))) ||
-			((deeds & TAKES_FROM_BELOW) && (earlier & GIVES_UP)))
+		fails_in_turn |= (deeds & GIVES_UP) && (earlier & TAKES_IN_TURN);
+		fails_by_values |= ((deeds & GIVES_UP) && (earlier & TAKES_FROM_BELOW)) ||
+						   ((deeds & TAKES_FROM_BELOW) && (earlier & GIVES_UP));
+		if (order->allows_either ? fails_in_turn && fails_by_values : fails_in_turn || fails_by_values)
 			raise_duplicate(order->written, &value);
 		earlier |= deeds;
 	}

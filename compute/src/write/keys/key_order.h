@@ -15,6 +15,8 @@
 /* The orders in which the key must hold. */
 #define KLUSTER_REAL_ORDER 1
 #define KLUSTER_ORDER_OF_VALUES 2
+/* With both: one is enough. The plan of a MERGE decides whether it follows its source or its target. */
+#define KLUSTER_EITHER_ORDER 4
 
 /* `keys`: KlusterWrittenKeys of the table. Needs a memory context for one row. */
 extern void kluster_note_key_change(const PlanState *part, const List *keys, TupleTableSlot *before,

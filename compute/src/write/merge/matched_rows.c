@@ -6,6 +6,7 @@
 #include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
 
+#include "base/assertion.h"
 #include "base/compat.h"
 #include "read/joins/effects.h"
 #include "read/locking/lock_ahead.h"
@@ -20,6 +21,10 @@
 #include "write/recheck.h"
 #include "write/stored_row.h"
 #include "write/transition.h"
+
+/* Entries among the changed rows: for keys that such a row has had or has got, and for those with which the join has found one. */
+#define USED_KEY " WHERE "
+#define FOUND_KEY "found "
 
 typedef struct Merge
 {
@@ -174,6 +179,41 @@ lock_row(const Merge *merge, Match *match)
 	return match->modify->identity->locked = kluster_locked_candidate(candidates, match->ctid);
 }
 
+/* For the action that was chosen after a wait. */
+static void
+strengthen_lock(Match *match, const KlusterFoundRow *locked)
+{
+	KlusterFoundRow row = {locked->key, locked->birth, locked->version, locked->digest, .changes_key = true};
+	MemoryContext caller;
+
+	if (locked->changes_key || !changes_key(match))
+		return;
+	caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(match->modify->estate));
+	kluster_lock_rows(match->modify->candidates->locker, list_make1(&row));
+	MemoryContextSwitchTo(caller);
+	KLUSTER_ASSERT(row.outcome == KLUSTER_LOCKED);
+}
+
+static void
+complete_new_row(const Match *match)
+{
+	const TupleConstr *constraints = RelationGetDescr(match->target->ri_RelationDesc)->constr;
+
+	match->after->tts_tableOid = match->before.t_tableOid;
+	if (constraints != NULL && constraints->has_generated_stored)
+		ExecComputeStoredGenerated(match->target, match->modify->estate, match->after, CMD_UPDATE);
+}
+
+/* PostgreSQL checks a new row before it learns that the old one is outdated. */
+static void
+check_discarded_row(const Match *match)
+{
+	if (deletes(match) || has_before_trigger(match))
+		return;
+	complete_new_row(match);
+	kluster_check_unlocked_row(match->modify, match->target, match->after);
+}
+
 static void
 raise_second_time(EState *estate)
 {
@@ -185,22 +225,33 @@ raise_second_time(EState *estate)
 			 errhint("Ensure that not more than one source row matches any one target row.")));
 }
 
+static char *
+name_of(const Match *match, const char *prefix)
+{
+	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(match->modify->estate));
+	StringInfoData name;
+
+	initStringInfo(&name);
+	appendStringInfoString(&name, prefix);
+	kluster_append_identity(&name, match->modify->identity, match->joined);
+	MemoryContextSwitchTo(caller);
+	return name.data;
+}
+
 /* Raises an error if the statement, or one of its functions or triggers, has changed the row. */
 static void
-require_first_change(const Match *match)
+require_first_change(const Match *match, const char *prefix)
 {
 	KlusterModify *modify = match->modify;
-	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
-	StringInfoData identity;
+	const char *name = name_of(match, prefix);
+	bool is_second = kluster_set_has(modify->changed, name, (int) strlen(name));
 
-	initStringInfo(&identity);
-	appendStringInfoString(&identity, " WHERE ");
-	kluster_append_identity(&identity, modify->identity, match->joined);
-	MemoryContextSwitchTo(caller);
-	if (kluster_set_has(modify->changed, identity.data, identity.len))
+	if (!is_second && (modify->inner == NULL || !kluster_is_inner_change(modify, name_of(match, USED_KEY))))
+		return;
+	check_discarded_row(match);
+	if (is_second)
 		raise_second_time(modify->estate);
-	if (kluster_is_inner_change(modify, identity.data))
-		kluster_raise_triggered_change(has_before_trigger(match) ? CMD_UPDATE : CMD_MERGE);
+	kluster_raise_triggered_change(has_before_trigger(match) ? CMD_UPDATE : CMD_MERGE);
 }
 
 /* This and the next function return false if a trigger has skipped the row. */
@@ -209,15 +260,12 @@ update_row(ModifyTableState *state, Match *match)
 {
 	EState *estate = state->ps.state;
 	ResultRelInfo *target = match->target;
-	const TupleConstr *constraints = RelationGetDescr(target->ri_RelationDesc)->constr;
 
 	ExecMaterializeSlot(match->after);
 	if (has_before_trigger(match) &&
 		!kluster_fire_before_update(estate, target, &match->before, match->after))
 		return false;
-	match->after->tts_tableOid = match->before.t_tableOid;
-	if (constraints != NULL && constraints->has_generated_stored)
-		ExecComputeStoredGenerated(target, estate, match->after, CMD_UPDATE);
+	complete_new_row(match);
 	if (kluster_update(estate, target, match->after, match->joined) == NULL)
 		return false;
 	ExecARUpdateTriggers(estate, target, NULL, NULL, NULL, &match->before, match->after, NIL,
@@ -247,28 +295,40 @@ static bool
 merge_match(const Merge *merge, Match *match)
 {
 	ModifyTableState *state = merge->state;
+	KlusterModify *found_by = match->modify;
 	const KlusterFoundRow *locked;
+	const char *found_as;
 
 	if (!prepare_action(match))
 		return true;
 	locked = lock_row(merge, match);
-	if (locked->outcome == KLUSTER_LOCKED && locked->has_changed &&
-		!kluster_is_own_change(match->modify->candidates, locked))
+	if (locked->outcome == KLUSTER_MISSED)
 	{
-		TupleTableSlot *newest = kluster_check_row_again(state, match->modify, match->joined);
+		require_first_change(match, FOUND_KEY);
+		check_discarded_row(match);
+		return false;
+	}
+	found_as = name_of(match, FOUND_KEY);
+	if (locked->has_changed && !kluster_is_own_change(found_by->candidates, locked))
+	{
+		TupleTableSlot *newest;
 
 		/* Otherwise its former key can belong to another row by now. */
 		if (!locked->has_moved)
-			require_first_change(match);
+			require_first_change(match, USED_KEY);
+		check_discarded_row(match);
+		newest = kluster_check_row_again(state, found_by, match->joined);
 		if (newest == NULL || !read_match(state, newest, match))
 			return false;
 		if (!prepare_action(match))
 			return true;
+		strengthen_lock(match, locked);
 	}
-	require_first_change(match);
-	if (locked->outcome == KLUSTER_MISSED)
-		return false;
-	if ((deletes(match) ? delete_row(state, match) : update_row(state, match)) && state->canSetTag)
+	require_first_change(match, USED_KEY);
+	if (!(deletes(match) ? delete_row(state, match) : update_row(state, match)))
+		return true;
+	(void) kluster_set_add(found_by->changed, found_as, (int) strlen(found_as));
+	if (state->canSetTag)
 		state->ps.state->es_processed++;
 	return true;
 }
