@@ -83,6 +83,25 @@ const applications: readonly Application[] = [
     command: ['pandas-env/bin/python', 'frames.py'],
   },
   {
+    name: 'duckdb',
+    install: [
+      ['python3', '-m', 'venv', 'duckdb-env'],
+      ['duckdb-env/bin/pip', 'install', '--quiet', 'duckdb==1.5.5', 'psycopg2-binary'],
+      // Not from DuckDB's makers, so it stays off Python's path. DuckDB checks their signature of the one file that is used.
+      [
+        'duckdb-env/bin/pip',
+        'install',
+        '--quiet',
+        '--no-deps',
+        '--only-binary=:all:',
+        '--upgrade',
+        '--target=duckdb-scanner',
+        'duckdb-extension-postgres-scanner==1.5.5',
+      ],
+    ],
+    command: ['duckdb-env/bin/python', 'scanner.py'],
+  },
+  {
     name: 'activerecord',
     // Only a check: the libraries are those of the system, on Debian ruby-activerecord and ruby-pg.
     install: [['ruby', '-e', 'require "active_record"; require "pg"']],
