@@ -118,7 +118,7 @@ run_updater(const char *database)
 	return *updated;
 }
 
-/* The databases that accept connections, except postgres. */
+/* Except postgres, and template0, which lacks the extension. One that accepts no connections can be opened or copied later. */
 static List *
 other_databases(MemoryContext context)
 {
@@ -132,7 +132,8 @@ other_databases(MemoryContext context)
 		Form_pg_database database = (Form_pg_database) GETSTRUCT(tuple);
 		MemoryContext caller = MemoryContextSwitchTo(context);
 
-		if (database->datallowconn && strcmp(NameStr(database->datname), KLUSTER_HOME_DATABASE) != 0)
+		if (strcmp(NameStr(database->datname), "template0") != 0 &&
+			strcmp(NameStr(database->datname), KLUSTER_HOME_DATABASE) != 0)
 			names = lappend(names, pstrdup(NameStr(database->datname)));
 		MemoryContextSwitchTo(caller);
 	}

@@ -207,6 +207,16 @@ has_committed_candidates(const KlusterScan *scan)
 									  scan->node->ss.ps.state->es_snapshot->curcid);
 }
 
+/* Scans that lock need the newest rows, and their statements skip those that they have changed. A MERGE would match other rows. */
+static bool
+needs_former_rows(KlusterScan *scan, KlusterAccess access)
+{
+	const EState *estate = scan->node->ss.ps.state;
+
+	return access == KLUSTER_READ && (scan->candidates == NULL || has_committed_candidates(scan) ||
+									  estate->es_plannedstmt->commandType == CMD_MERGE);
+}
+
 static KlusterConnection *
 connection_of(KlusterScan *scan, KlusterAccess access)
 {
@@ -217,13 +227,12 @@ connection_of(KlusterScan *scan, KlusterAccess access)
 	if (kluster_consistent_reads != KLUSTER_CONSISTENT_OFF && !scan->has_query_begun &&
 		!IsolationUsesXactSnapshot() && !shares_snapshots(estate))
 		begin_query(estate, false);
+	if (needs_former_rows(scan, access))
+		kluster_refuse_committed_changes(shard, scan->relids, estate->es_snapshot->curcid);
 	if (access == KLUSTER_READ && shares_snapshots(estate) && kluster_snapshot_aside(shard) != NULL &&
 		reads_committed_tables(scan))
 		return kluster_snapshot_aside(shard);
-	/* Scans that lock need the newest rows, and their statements skip those that they have changed. A MERGE would match other rows. */
-	if (access == KLUSTER_READ &&
-		(scan->candidates == NULL || has_committed_candidates(scan) ||
-		 estate->es_plannedstmt->commandType == CMD_MERGE) &&
+	if (needs_former_rows(scan, access) &&
 		kluster_must_read_outside(scan->relids, estate->es_snapshot->curcid))
 		return kluster_ddl_connection(shard);
 	if (access == KLUSTER_READ && shares_snapshots(estate))

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "catalog/pg_class.h"
 #include "utils/hsearch.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -18,6 +19,7 @@ typedef struct Span
 {
 	CommandId first;
 	CommandId last;
+	uint64 number; /* of the first change that was noted */
 } Span;
 
 typedef struct Place
@@ -32,10 +34,18 @@ typedef struct Entry
 	Span span;
 } Entry;
 
-static const Span no_commands = {InvalidCommandId, FirstCommandId};
+/* A branch that was committed for DDL, with its changes up to this number. */
+typedef struct EarlyCommit
+{
+	uint32 shard;
+	uint64 number;
+} EarlyCommit;
+
+static const Span no_commands = {InvalidCommandId, FirstCommandId, PG_UINT64_MAX};
 
 /* In the memory of the transaction; NULL: it has changed nothing. */
 static HTAB *entries = NULL;
+static List *early_commits = NIL;
 
 /* No entry has a later command, or a deeper level. */
 static CommandId latest = FirstCommandId;
@@ -49,7 +59,7 @@ static uint64 noted = 0;
 static Span
 joined(Span one, Span other)
 {
-	return (Span){Min(one.first, other.first), Max(one.last, other.last)};
+	return (Span){Min(one.first, other.first), Max(one.last, other.last), Min(one.number, other.number)};
 }
 
 static bool
@@ -62,6 +72,7 @@ static void
 forget(void *argument)
 {
 	entries = NULL;
+	early_commits = NIL;
 	earliest = InvalidCommandId;
 	latest = FirstCommandId;
 	deepest = 0;
@@ -91,7 +102,7 @@ add(Place place, Span span)
 void
 kluster_note_change(Oid relid, CommandId command)
 {
-	Span span = {command, command};
+	Span span = {command, command, noted + 1};
 	int level = kluster_writing_level();
 
 	KLUSTER_ASSERT(command <= GetCurrentCommandId(false));
@@ -180,6 +191,41 @@ kluster_must_read_outside(const List *relids, CommandId command)
 }
 
 void
+kluster_note_early_commit(uint32 shard)
+{
+	MemoryContext caller;
+	EarlyCommit *commit;
+
+	if (entries == NULL)
+		return;
+	caller = MemoryContextSwitchTo(TopTransactionContext);
+	commit = palloc(sizeof(EarlyCommit));
+	*commit = (EarlyCommit){shard, noted};
+	early_commits = lappend(early_commits, commit);
+	MemoryContextSwitchTo(caller);
+}
+
+void
+kluster_refuse_committed_changes(uint32 shard, const List *relids, CommandId command)
+{
+	uint64 committed = 0;
+	const ListCell *cell;
+
+	if (early_commits == NIL || latest < command)
+		return;
+	foreach(cell, early_commits)
+		if (((const EarlyCommit *) lfirst(cell))->shard == shard)
+			committed = ((const EarlyCommit *) lfirst(cell))->number;
+	foreach(cell, relids)
+	{
+		Span span = span_of(lfirst_oid(cell));
+
+		if (reaches(span, command) && span.number <= committed)
+			kluster_refuse_own_changes(lfirst_oid(cell));
+	}
+}
+
+void
 kluster_end_changes_level(int level, bool is_commit)
 {
 	HASH_SEQ_STATUS scan;
@@ -254,7 +300,8 @@ only_inserts(const PlannedStmt *statement)
 	if (statement == NULL)
 		return true;
 	foreach(cell, statement->rtable)
-		tables += lfirst_node(RangeTblEntry, cell)->rtekind == RTE_RELATION;
+		tables += lfirst_node(RangeTblEntry, cell)->rtekind == RTE_RELATION &&
+				  lfirst_node(RangeTblEntry, cell)->relkind != RELKIND_VIEW;
 	return statement->commandType == CMD_INSERT && tables == 1;
 }
 

@@ -29,6 +29,12 @@ extern bool kluster_must_read_outside(const List *relids, CommandId command);
 /* Raises that error, unless kluster.allow_own_changes is on. */
 extern void kluster_refuse_own_changes(Oid relid);
 
+/* The branch on this shard was committed for DDL. */
+extern void kluster_note_early_commit(uint32 shard);
+
+/* Raises the same error if no connection can miss the changes any more, because of such a commit. */
+extern void kluster_refuse_committed_changes(uint32 shard, const List *relids, CommandId command);
+
 /* The end of the subtransaction with this nesting level. */
 extern void kluster_end_changes_level(int level, bool is_commit);
 

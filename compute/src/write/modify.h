@@ -43,6 +43,9 @@ extern void kluster_explain_modify(ModifyTableState *state, ResultRelInfo *targe
  */
 extern void kluster_execute_rest(EState *estate);
 
+/* May a running statement still send rows to this table? */
+extern bool kluster_is_being_changed(Oid relid);
+
 /* direct_modify.c: UPDATE and DELETE as one statement. */
 extern bool kluster_plan_direct(PlannerInfo *root, ModifyTable *plan, Index table, int subplan);
 extern void kluster_begin_direct(ForeignScanState *node, int flags);

@@ -62,6 +62,21 @@ kluster_outer_modifies(const EState *estate, Oid relid)
 	return outer;
 }
 
+bool
+kluster_is_being_changed(Oid relid)
+{
+	dlist_iter at;
+
+	dlist_foreach(at, &kept)
+	{
+		const KlusterModify *modify = dlist_container(KlusterModify, link, at.cur);
+
+		if (SubTransactionIsActive(modify->running_in) && RelationGetRelid(modify->relation) == relid)
+			return true;
+	}
+	return false;
+}
+
 void
 kluster_begin_waiting(KlusterModify *modify)
 {

@@ -107,3 +107,57 @@ begin isolation level repeatable read; insert into customer select n from price;
 B: select count(*), to_regclass('data1') from customer
 begin isolation level serializable; with new as (insert into customer select n from price returning id) select count(*) from new; commit
 B: select * from customer, data2
+
+-- case: trigger-insert-values-through-view
+K: set kluster.default_shard = 1
+create function provide() returns trigger language plpgsql as $$ begin execute format('create table d%1$s (n int); insert into d%1$s values (1); create index on d%1$s (n)', new.id); return new; end $$
+create table c (id int primary key); create trigger t before insert on c for each row execute function provide(); create view v as table c
+insert into v values (1)
+B: table c
+
+-- case: trigger-stable-function-in-values-is-refused
+K: set kluster.default_shard = 1
+create function provide() returns trigger language plpgsql as $$ begin execute format('create table d%1$s (n int); insert into d%1$s values (1); create index on d%1$s (n)', new.id); return new; end $$
+create table c (id int primary key, seen bigint); create trigger t before insert on c for each row execute function provide()
+create function seen() returns bigint stable language plpgsql as $$ begin return (select count(*) from c); end $$
+K: do $$ begin execute 'insert into c values (1, seen()), (2, seen()), (3, seen()) returning id, seen, seen()'; raise 'accepted'; exception when sqlstate '0A000' then null; end $$
+B: table c
+
+-- case: trigger-stable-policy-is-refused
+K: set kluster.default_shard = 1
+create function provide() returns trigger language plpgsql as $$ begin execute format('create table d%1$s (n int); insert into d%1$s values (1); create index on d%1$s (n)', new.id); return new; end $$
+create table c (id int primary key); create trigger t before insert on c for each row execute function provide()
+create function is_first() returns bool stable language plpgsql as $$ begin return not exists (select from c); end $$
+alter table c enable row level security, force row level security; create policy p on c using (true) with check (is_first())
+K: do $$ begin execute 'insert into c values (1), (2), (3)'; raise 'accepted'; exception when sqlstate '0A000' then null; end $$
+B: table c
+
+-- case: trigger-stable-after-trigger-is-refused
+K: set kluster.default_shard = 1
+create function provide() returns trigger language plpgsql as $$ begin execute format('create table d%1$s (n int); insert into d%1$s values (1); create index on d%1$s (n)', new.id); return new; end $$
+create table c (id int primary key, n int); insert into c values (1, 0)
+create function old_value() returns trigger stable language plpgsql as $$ begin perform set_config('rv.seen', (select n::text from c), false); return null; end $$
+create trigger a after update on c for each row execute function provide(); create trigger b after update on c for each row execute function old_value()
+K: do $$ begin execute 'update c set n = 1'; raise 'accepted'; exception when sqlstate '0A000' then null; end $$
+B: table c
+
+-- case: trigger-under-reading-select-is-refused
+K: set kluster.default_shard = 1
+create function provide() returns trigger language plpgsql as $$ begin execute format('create table d%1$s (n int); insert into d%1$s values (1); create index on d%1$s (n)', new.id); return new; end $$
+create table c (id int primary key); create trigger t after insert on c for each row execute function provide()
+create function sign_up(n int) returns int language plpgsql as $$ begin insert into c values (n); return n; end $$
+K: do $$ begin execute 'select sign_up(g), (select count(*) from c where id <= g) from generate_series(1, 2) g'; raise 'accepted'; exception when sqlstate '0A000' then null; end $$
+B: table c
+
+-- case: trigger-swaps-own-columns-is-refused
+create table c (id int primary key, a int, b int)
+create function f() returns trigger language plpgsql as $$ begin if new.id = 2 then perform from c; alter table c rename a to x; alter table c rename b to a; alter table c rename x to b; end if; return new; end $$; create trigger t before insert on c for each row execute function f()
+K: do $$ begin execute 'insert into c values (1, 10, 100), (2, 20, 200), (3, 30, 300)'; raise 'accepted'; exception when sqlstate '55006' then null; end $$
+B: table c
+
+-- case: trigger-rotates-own-table-is-refused
+K: set kluster.default_shard = 1
+create table c (id int primary key)
+create function f() returns trigger language plpgsql as $$ begin if new.id = 2 then perform from c; alter table c rename to c_old; create table c (id int primary key); end if; return new; end $$; create trigger t before insert on c for each row execute function f()
+K: do $$ begin execute 'insert into c values (1), (2), (3)'; raise 'accepted'; exception when sqlstate '55006' then null; end $$
+B: table c

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { chmod, mkdir } from 'node:fs/promises';
+import { chmod, cp, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Client } from 'pg';
@@ -66,12 +66,13 @@ async function run(address: SqlAddress, database: string, ...statements: string[
   }
 }
 
-const tables = ['kind', 'item', '"o`ther".note', 'spread', 'wide', 'total'];
+const tables = ['kind', 'item', '"o`ther".note', 'spread', 'wide', 'packed', 'total'];
 const contentOf = (address: SqlAddress, database: string) =>
   run(
     address,
     database,
     ...tables.map((name) => `SELECT count(*), sum(hashtext(t::text)) FROM ${name} t`),
+    "SELECT id, f, q FROM packed WHERE c299 = 'z'",
     'SELECT lo_get(4711)',
     "SELECT id FROM item WHERE lower(name) = 'b7'",
     "SELECT count(*) FROM item WHERE tags @> '{3}'",
@@ -108,7 +109,13 @@ test('a copy has all rows, and goes its own way', async () => {
     `INSERT INTO wide SELECT (ARRAY['a', 'A', 'a '])[g % 3 + 1], '2020-01-01'::timestamp + g % 2 * interval '1 us', int4send(g),
        CASE WHEN g % 1000 = 0 THEN repeat('x', 1000000) END FROM generate_series(1, 12000) g`,
     String.raw`ALTER TABLE wide ADD d text DEFAULT E'it''s \\ \n; x', ADD e varchar(20) DEFAULT E'''\\\n', ADD f text DEFAULT 'plain'`,
-    'CREATE MATERIALIZED VIEW total AS SELECT count(*), random() FROM item',
+    `CREATE TABLE packed (id float8 PRIMARY KEY, n numeric(9, 2), ${Array.from({ length: 300 }, (_, at) => `c${String(at)} text`).join(', ')})`,
+    "INSERT INTO packed (id, n, c0, c299) VALUES ('NaN', 'NaN', 'a', 'z'), ('-Infinity', 1, NULL, '')",
+    String.raw`ALTER TABLE packed ADD f float8 DEFAULT 'NaN', ADD d date DEFAULT 'infinity', ADD q text DEFAULT E'it''s \\ "'`,
+    'CREATE INDEX ON packed (c299)',
+    "CREATE TYPE mood AS ENUM ('sad')",
+    "CREATE MATERIALIZED VIEW total AS SELECT count(*), random(), 'sad'::mood FROM item",
+    "ALTER TYPE mood RENAME VALUE 'sad' TO 'glad'",
     'CREATE SEQUENCE unused START 5',
     "SELECT lo_from_bytea(4711, 'large')",
   );
@@ -212,7 +219,7 @@ test.for(['', 'template_rows', 'ddl_before_log', 'ddl_after_log'])(
   'a failure at "%s" leaves all or nothing',
   async (point) => {
     const before = await tablesAtShards(node);
-    const copy = `CREATE DATABASE other TEMPLATE mould ${point === '' ? 'OWNER nobody' : ''}`;
+    const copy = `CREATE DATABASE other TEMPLATE mould ${point === '' ? 'STRATEGY nobody' : ''}`;
     await expect(run(one, 'postgres', `SET kluster.fault_point = '${point}'`, copy)).rejects.toThrow(
       /nobody|terminated|ECONNRESET/u,
     );
@@ -254,6 +261,22 @@ test('the tables of template1 are copied too', async () => {
   expect(await run(two, 'sown', 'TABLE seed')).toEqual([7]);
 });
 
+test('a copy lacks the temporary objects of the session', async () => {
+  await run(
+    one,
+    'sown',
+    'CREATE TEMP VIEW own AS TABLE seed',
+    'CREATE TEMP TABLE notes (id serial PRIMARY KEY, body seed)',
+    'CREATE DATABASE reaped TEMPLATE sown',
+    'TABLE own',
+    'TABLE notes',
+  );
+  await run(two, 'reaped', 'DROP TABLE seed');
+  expect(
+    await run(one, 'reaped', "SELECT relname FROM pg_class WHERE relpersistence = 't' OR relname = 'seed'"),
+  ).toEqual([]);
+});
+
 test.for(['BEFORE', 'AFTER'])(
   'a trigger %s the rows of COPY creates, fills and indexes tables',
   async (when) => {
@@ -291,6 +314,9 @@ test('later compute nodes have the copy, although its templates are gone', async
     expect(await contentOf(address, 'kept')).toEqual(content);
   };
   await expectCopy(await addNode(3));
+  // A snapshot has only the new label of the enumeration.
+  await run(one, 'kept', 'REFRESH MATERIALIZED VIEW total');
+  content = await contentOf(one, 'kept');
   await withNodeFromSnapshot(node, { directory, application }, expectCopy);
 });
 
@@ -332,6 +358,13 @@ test('a locale of the C library must be on all compute nodes, and an import keep
   );
   await imported.define(checked);
   expect(await run(two, 'imported', "SELECT 'a' < 'B'")).toEqual([true]);
+  await cp(join(localesOf(1), 'en_ZZ.UTF-8'), join(localesOf(1), 'en_XX.UTF-8'), { recursive: true });
+  await run(source.address, 'postgres', "CREATE DATABASE rare TEMPLATE template0 LOCALE 'en_XX.UTF-8'");
+  const rare = new DefinitionImport(node, { ...imported.source, database: 'rare' });
+  const replaced = await rare.check();
+  expect(replaced.report.findings.find(({ object }) => object === 'locale')?.severity).toBe('warning');
+  await rare.define(replaced);
+  expect(await run(two, 'rare', "SELECT 'a' < 'B'")).toEqual([false]);
   const later = await addNode(4);
   await expect
     .poll(() => run(later, 'postgres', 'SELECT error FROM kluster.ddl_failure()'), { timeout: 90_000 })

@@ -4,8 +4,10 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "catalog/dependency.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_database.h"
+#include "catalog/pg_namespace.h"
 #include "commands/dbcommands.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
@@ -102,6 +104,26 @@ kluster_copy_template(const KlusterSurvey *survey, uint64 seen, const char *temp
 	copy_positions(survey->sequences, get_database_oid(template, false));
 }
 
+/* A session can copy its own database. Only its compute node would have these objects, and no session would ever drop them. */
+static void
+drop_temporary_objects(void)
+{
+	const SPITupleTable *schemas;
+
+	if (SPI_execute("SELECT oid FROM pg_namespace WHERE nspname ^@ 'pg_temp_'", false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "cannot read pg_namespace");
+	schemas = SPI_tuptable;
+	for (uint64 i = 0; i < schemas->numvals; i++)
+	{
+		ObjectAddress schema = {NamespaceRelationId,
+								atooid(SPI_getvalue(schemas->vals[i], schemas->tupdesc, 1))};
+
+		performDeletion(&schema, DROP_CASCADE,
+						PERFORM_DELETION_INTERNAL | PERFORM_DELETION_QUIETLY |
+							PERFORM_DELETION_SKIP_ORIGINAL | PERFORM_DELETION_SKIP_EXTENSIONS);
+	}
+}
+
 /* The gate for writes is like a setting of the database, which PostgreSQL does not copy either. */
 List *
 kluster_adopt_copy(void)
@@ -110,6 +132,7 @@ kluster_adopt_copy(void)
 	List *views = NIL;
 
 	SPI_connect();
+	drop_temporary_objects();
 	if (SPI_execute(
 			psprintf(
 				"UPDATE kluster.sequences SET id = " UINT64_FORMAT " || " KLUSTER_COPIED_KEY ";"

@@ -135,13 +135,26 @@ kluster_take_locale(CreatedbStmt *statement, const char *template)
 	const List *written = copyObject(statement->options);
 	KlusterLocale *locale = palloc0(sizeof(KlusterLocale));
 	const char *both = take(statement, "locale", NULL);
+	DefElem *version = kluster_given_option(statement->options, "collation_version");
 
+	locale->version = version == NULL ? NULL : defGetString(version);
 	locale->collate =
 		take_category(statement, "lc_collate", both, kluster_database_text(template, "datcollate"));
 	locale->ctype = take_category(statement, "lc_ctype", both, kluster_database_text(template, "datctype"));
 	take_provider(statement, locale, both);
 	check_encoding_locale_matches(PG_UTF8, locale->collate, locale->ctype);
 	return equal(written, statement->options) ? NULL : locale;
+}
+
+void
+kluster_omit_locale(CreatedbStmt *statement)
+{
+	static const char *const options[] = {"locale",		"lc_collate", "lc_ctype",	   "locale_provider",
+										  "icu_locale", "icu_rules",  "builtin_locale"};
+
+	for (size_t i = 0; i < lengthof(options); i++)
+		statement->options =
+			list_delete_ptr(statement->options, kluster_given_option(statement->options, options[i]));
 }
 
 /* Every compute node has these, and every version accepts them. */
@@ -183,8 +196,14 @@ kluster_demand_collation(const DefineStmt *statement)
 	if (provider != NULL && provider_named(defGetString(provider)) != COLLPROVIDER_LIBC)
 		return;
 	for (size_t i = 0; i < lengthof(options); i++)
-		if (kluster_given_option(statement->definition, options[i]) != NULL)
-			demand(COLLPROVIDER_LIBC, defGetString(kluster_given_option(statement->definition, options[i])));
+	{
+		DefElem *option = kluster_given_option(statement->definition, options[i]);
+		const char *name = option == NULL ? "C" : defGetString(option);
+
+		/* PostgreSQL answers for one that this node lacks. */
+		if (check_locale(LC_COLLATE, name, NULL) || check_locale(LC_CTYPE, name, NULL))
+			demand(COLLPROVIDER_LIBC, name);
+	}
 }
 
 static HeapTuple
@@ -207,9 +226,12 @@ kluster_set_locale(const char *database, const KlusterLocale *locale)
 	row = with_text(catalog, database_row(database), "datcollate", locale->collate);
 	row = with_text(catalog, row, "datctype", locale->ctype);
 	row = with_text(catalog, row, name_column(), locale->name);
-	row = with_text(catalog, row, "datcollversion",
-					get_collation_actual_version(locale->provider,
-												 locale->name != NULL ? locale->name : locale->collate));
+	row =
+		with_text(catalog, row, "datcollversion",
+				  locale->version != NULL
+					  ? locale->version
+					  : get_collation_actual_version(locale->provider,
+													 locale->name != NULL ? locale->name : locale->collate));
 	if (locale->rules != NULL)
 		row = with_text(catalog, row, RULES_COLUMN, locale->rules);
 	((Form_pg_database) GETSTRUCT(row))->datlocprovider = locale->provider;

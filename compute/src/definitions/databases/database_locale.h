@@ -16,12 +16,16 @@ typedef struct KlusterLocale
 	char provider;
 	const char *collate;
 	const char *ctype;
-	const char *name;  /* for other providers than the C library; otherwise NULL */
-	const char *rules; /* of ICU; NULL: none */
+	const char *name;	 /* for other providers than the C library; otherwise NULL */
+	const char *rules;	 /* of ICU; NULL: none */
+	const char *version; /* NULL: that of this machine */
 } KlusterLocale;
 
 /* Checks the locale of the statement, and leaves the defaults in its place. NULL if it names none. */
 extern KlusterLocale *kluster_take_locale(CreatedbStmt *statement, const char *template);
+
+/* For a copy in the log. It has the locale of its template, whose name later versions of PostgreSQL would spell differently. */
+extern void kluster_omit_locale(CreatedbStmt *statement);
 
 /* Raises an error if another compute node could not apply it. */
 extern void kluster_demand_locale(const KlusterLocale *locale);

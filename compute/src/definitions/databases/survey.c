@@ -23,6 +23,9 @@
 
 #define ANSWER "survey"
 
+/* The applier of another CREATE DATABASE ends all processes in its template. */
+#define ATTEMPTS 10
+
 extern PGDLLEXPORT void kluster_survey_main(Datum argument);
 
 typedef struct Order
@@ -104,32 +107,29 @@ kluster_survey_main(Datum argument)
 	CommitTransactionCommand();
 }
 
-static void *
-read_next(BufFile *file, Size size)
+/* False if the answer ends too early. */
+static bool
+read_list(BufFile *file, Size size, List **elements)
 {
-	void *element = palloc(size);
+	uint64 count;
 
-	if (BufFileRead(file, element, size) != size)
-		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-						errmsg("could not read the catalogs of the template"),
-						errhint("See the log of the compute node, and try again.")));
-	return element;
+	*elements = NIL;
+	if (BufFileRead(file, &count, sizeof(count)) != sizeof(count))
+		return false;
+	for (; count > 0; count--)
+	{
+		*elements = lappend(*elements, palloc(size));
+		if (BufFileRead(file, llast(*elements), size) != size)
+			return false;
+	}
+	return true;
 }
 
-static List *
-read_list(BufFile *file, Size size)
-{
-	List *elements = NIL;
-
-	for (uint64 count = *(uint64 *) read_next(file, sizeof(uint64)); count > 0; count--)
-		elements = lappend(elements, read_next(file, size));
-	return elements;
-}
-
-static void
+static bool
 ask(Order *order, KlusterSurvey *survey)
 {
 	BufFile *file;
+	bool is_complete;
 
 	BufFileClose(BufFileCreateFileSet(&order->files, ANSWER));
 	(void) kluster_run_worker(&(KlusterErrand){.function = "kluster_survey_main",
@@ -138,9 +138,10 @@ ask(Order *order, KlusterSurvey *survey)
 											   .order = order,
 											   .length = sizeof(Order)});
 	file = BufFileOpenFileSet(&order->files, ANSWER, O_RDONLY, false);
-	survey->tables = read_list(file, sizeof(KlusterSurveyedTable));
-	survey->sequences = read_list(file, sizeof(KlusterSurveyedSequence));
+	is_complete = read_list(file, sizeof(KlusterSurveyedTable), &survey->tables) &&
+				  read_list(file, sizeof(KlusterSurveyedSequence), &survey->sequences);
 	BufFileClose(file);
+	return is_complete;
 }
 
 KlusterSurvey
@@ -153,7 +154,11 @@ kluster_survey(const char *database)
 	FileSetInit(&order.files);
 	PG_TRY();
 	{
-		ask(&order, &survey);
+		for (int attempt = 1; !ask(&order, &survey); attempt++)
+			if (attempt == ATTEMPTS)
+				ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+								errmsg("could not read the catalogs of the template"),
+								errhint("See the log of the compute node, and try again.")));
 	}
 	PG_FINALLY();
 	{

@@ -220,7 +220,10 @@ copy_rows(const Copy *copy, const char *mark)
 			psprintf("INSERT /*+ SET_VAR(foreign_key_checks = 0) */ /* %s */ INTO %s (%s) SELECT %s %s", mark,
 					 copy->to, parts.columns, parts.columns, next_rows(copy, &parts, condition, wanted)),
 			&copied);
-		KLUSTER_ASSERT(kluster_connection_number(connection) == session);
+		if (kluster_connection_number(connection) != session)
+			ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+							errmsg("the connection to shard %u was lost during the copy", copy->shard),
+							errhint("Try again.")));
 		kluster_fault("template_rows");
 		if (copied < wanted)
 			return;

@@ -13,6 +13,7 @@
 #include "parser/parser.h"
 #include "storage/lmgr.h"
 #include "storage/procarray.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
 
 #include "base/elevation.h"
@@ -114,14 +115,18 @@ clear_template(CreatedbStmt *statement, const char *template)
 	LockSharedObject(DatabaseRelationId, get_database_oid(template, false), 0, ShareLock);
 	TerminateOtherDBBackends(get_database_oid(template, false));
 	kluster_end_elevation(&elevation);
-	if (version != NULL)
+	if (kluster_is_decided(COPY))
+		kluster_omit_locale(statement);
+	if (version != NULL && kluster_given_option(statement->options, "collation_version") == NULL)
 		set_option(statement, "collation_version", version);
 }
 
 /* template1 has nothing outside of PostgreSQL, unless users have run DDL in it. */
 static void
-copy_if_needed(const char *template, const char *database)
+copy_if_needed(const CreatedbStmt *statement, const char *template)
 {
+	const char *database = statement->dbname;
+	DefElem *owner = kluster_given_option(statement->options, "owner");
 	bool is_usual = strcmp(template, TEMPLATE) == 0;
 	KlusterSurvey survey;
 	uint64 seen;
@@ -131,6 +136,9 @@ copy_if_needed(const char *template, const char *database)
 	survey = kluster_read_template(template, database, &seen);
 	if (is_usual && survey.tables == NIL && survey.sequences == NIL)
 		return;
+	/* PostgreSQL would notice it only after the rows are copied. */
+	if (owner != NULL)
+		(void) get_role_oid(defGetString(owner), false);
 	kluster_copy_template(&survey, seen, template, database);
 	kluster_decide(COPY);
 }
@@ -160,15 +168,15 @@ kluster_create_database(const KlusterCall *call, CreatedbStmt *statement, Kluste
 	const KlusterLocale *locale = NULL;
 
 	set_option(statement, "template", template);
-	if (kluster_was_permitted(call))
-		clear_template(statement, template);
-	else
-		copy_if_needed(template, statement->dbname);
+	if (!kluster_was_permitted(call))
+		copy_if_needed(statement, template);
 	if (kluster_is_decided(COPY))
 		set_option(statement, "allow_connections", "false");
 	else
 		locale = kluster_take_locale(statement, template);
-	if (locale != NULL && !kluster_was_permitted(call))
+	if (kluster_was_permitted(call))
+		clear_template(statement, template);
+	else if (locale != NULL)
 		kluster_demand_locale(locale);
 	kluster_pass_on(call);
 	if (locale != NULL)

@@ -105,6 +105,9 @@ fills(RefreshMatViewStmt *statement, KlusterExecute execute)
 		kluster_load_view_next(view, 0);
 	}
 	PG_END_TRY();
+	/* The database that had it may just have been dropped. */
+	if (content != 0 && !done)
+		kluster_store_missed_content(view, content);
 	return done;
 }
 

@@ -121,6 +121,7 @@ commit_with_undo(KlusterConnection *branch, const char *table)
 	kluster_lock_for_branch(changes);
 	refuse_moving(table, changes);
 	kluster_save_and_commit(changes);
+	kluster_note_early_commit(changes->shard);
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(context);
 }
@@ -173,6 +174,9 @@ kluster_free_for_ddl(uint32 shard, const KlusterTableShape *before, const Kluste
 	KlusterConnection *branch = kluster_cached_connection(KLUSTER_DATA, shard);
 
 	kluster_require_complete();
+	/* PostgreSQL lets a trigger rename its own table and columns, but the statement would keep their old names. */
+	if (before != NULL && kluster_is_being_changed(before->relid))
+		refuse(before->label, "A running statement is still changing its rows.", ALONE);
 	/* These checks name the table and its columns as the shard has them now. */
 	if (before != NULL && !kluster_autocommit_before_ddl)
 		check_deferred(after->label, before->relid);

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "funcapi.h"
+#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "parser/analyze.h"
@@ -23,6 +24,9 @@ PG_FUNCTION_INFO_V1(kluster_stored_view_rows);
 
 static int64 loaded_content = 0;
 
+/* The MySQL database in which kluster_has_view_content() has found it. */
+static char source_database[NAME_CHAR_LEN * MAX_MULTIBYTE_CHAR_LEN + 1];
+
 /* InvalidOid when the query has been planned. */
 static Oid unplanned_view = InvalidOid;
 
@@ -31,25 +35,67 @@ static const ErrorContextCallback *context_of_refresh = NULL;
 
 /* Not through the foreign table, because a compute node that catches up cannot use tables yet. */
 static char *
-parts_of(int64 content)
+parts_of(const char *database, int64 content)
 {
-	return psprintf("%s WHERE content = " INT64_FORMAT,
-					kluster_table_text(kluster_remote_database("kluster"), KLUSTER_VIEW_ROWS), content);
+	return psprintf("%s WHERE content = " INT64_FORMAT, kluster_table_text(database, KLUSTER_VIEW_ROWS),
+					content);
+}
+
+static bool
+has_content(KlusterConnection *connection, const char *database, int64 content)
+{
+	/* A later entry may drop the database. */
+	char *table = psprintf(
+		"SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s AND TABLE_NAME = '" KLUSTER_VIEW_ROWS
+		"'",
+		kluster_literal(database));
+
+	return kluster_value(connection, table) != NULL &&
+		   kluster_value(connection, psprintf("SELECT 1 FROM %s AND part = 0 FOR SHARE",
+											  parts_of(database, content))) != NULL;
+}
+
+/*
+ * A later copy of this database may still need the content. It is loaded now, while the types are those with which it was written.
+ * A copy that is under way has fewer parts. NULL: no database has it.
+ */
+static const char *
+copy_with_content(KlusterConnection *connection, int64 content)
+{
+	StringInfoData counts;
+	ListCell *cell;
+
+	initStringInfo(&counts);
+	foreach(cell,
+			kluster_rows(
+				connection,
+				"SELECT TABLE_SCHEMA FROM information_schema.TABLES WHERE TABLE_NAME = '" KLUSTER_VIEW_ROWS
+				"' AND SUBSTRING_INDEX(TABLE_SCHEMA, '_$$_', -1) = 'kluster'"))
+	{
+		const char *database = ((char **) lfirst(cell))[0];
+
+		appendStringInfo(&counts, "%sSELECT %s AS name, COUNT(*) AS parts FROM %s",
+						 counts.len > 0 ? " UNION ALL " : "", kluster_literal(database),
+						 parts_of(database, content));
+	}
+	if (counts.len == 0)
+		return NULL;
+	return kluster_value(
+		connection,
+		psprintf("SELECT name FROM (%s) AS counts WHERE parts > 0 ORDER BY parts DESC LIMIT 1", counts.data));
 }
 
 bool
 kluster_has_view_content(int64 content)
 {
 	KlusterConnection *connection = kluster_ddl_connection(kluster_first_mirror());
-	/* A later entry may drop the database. */
-	char *table = psprintf(
-		"SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s AND TABLE_NAME = '" KLUSTER_VIEW_ROWS
-		"'",
-		kluster_literal(kluster_remote_database("kluster")));
+	const char *own = kluster_remote_database("kluster");
+	const char *database =
+		has_content(connection, own, content) ? own : copy_with_content(connection, content);
 
-	return kluster_value(connection, table) != NULL &&
-		   kluster_value(connection,
-						 psprintf("SELECT 1 FROM %s AND part = 0 FOR SHARE", parts_of(content))) != NULL;
+	if (database != NULL)
+		strlcpy(source_database, database, sizeof(source_database));
+	return database != NULL;
 }
 
 void
@@ -81,9 +127,9 @@ static void
 read_content(const void *argument)
 {
 	const ReturnSetInfo *result = argument;
-	KlusterResult *parts =
-		kluster_query(kluster_ddl_connection(kluster_first_mirror()),
-					  psprintf("SELECT bytes FROM %s ORDER BY part", parts_of(loaded_content)));
+	KlusterResult *parts = kluster_query(kluster_ddl_connection(kluster_first_mirror()),
+										 psprintf("SELECT bytes FROM %s ORDER BY part",
+												  parts_of(source_database, loaded_content)));
 
 	loaded_content = 0;
 	kluster_read_view_parts(parts, result->setDesc, result->setResult);

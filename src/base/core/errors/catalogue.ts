@@ -335,6 +335,12 @@ export const errorCatalogue = {
   },
   ...nodeErrors,
   ...commandErrors,
+  database_closed: {
+    code: 70001,
+    status: 409,
+    meaning: 'A new shard cannot get the mirrored tables of a database that allows no connections.',
+    hint: 'Run ALTER DATABASE … ALLOW_CONNECTIONS true until the job has ended. For a restore, use a cluster with as many shards as the backup.',
+  },
   shard_holds_tables: {
     code: 70504,
     status: 409,

@@ -1,4 +1,4 @@
-import { textOrNull, type SqlAddress, type SqlSession } from '../sql.ts';
+import { textOf, textOrNull, type SqlAddress, type SqlSession } from '../sql.ts';
 import { withPostgres } from './connection.ts';
 import { readShardedTables, type ShardedTable } from './sharded-tables.ts';
 
@@ -10,12 +10,24 @@ export type MirroredTable = Pick<ShardedTable, 'homeDatabase' | 'relation' | 'da
 const definitionsTimeoutMs = 90_000;
 const copyTimeoutMs = 120_000;
 
-/** From all databases of the compute node. */
+/** From all open databases of the compute node. */
 export async function readMirroredTables(
   address: SqlAddress,
   signal: AbortSignal,
 ): Promise<readonly MirroredTable[]> {
-  return (await readShardedTables(address, signal)).filter(({ shard }) => shard === 'all');
+  const tables = [
+    ...(await readShardedTables(address, signal)),
+    ...(await readShardedTables(address, signal, 'template1')),
+  ];
+  return tables.filter(({ shard }) => shard === 'all');
+}
+
+/** Those of users with ALLOW_CONNECTIONS false. */
+export async function readClosedDatabases(session: SqlSession): Promise<readonly string[]> {
+  const rows = await session.rows(
+    "SELECT datname::text FROM pg_database WHERE NOT datallowconn AND datname <> 'template0'",
+  );
+  return rows.map((row) => textOf(row, 'datname'));
 }
 
 /** Whether the extension in this database supports mirrored tables on added shards. */

@@ -58,7 +58,7 @@ const selectTables = `
    WHERE option.shard IS NOT NULL
    ORDER BY relation.oid`;
 
-/** From all databases of the compute node, or from one. */
+/** From all open databases of the compute node except template1, or from one. */
 export async function readShardedTables(
   address: SqlAddress,
   signal: AbortSignal,
@@ -67,7 +67,7 @@ export async function readShardedTables(
   const databases = await withPostgres(address, signal, (session) =>
     session.rows(
       `SELECT datname::text FROM pg_database
-        WHERE datallowconn AND datname <> 'template1' AND ($1::text IS NULL OR datname = $1) ORDER BY datname`,
+        WHERE datallowconn AND coalesce(datname = $1::text, datname <> 'template1') ORDER BY datname`,
       [only ?? null],
     ),
   );

@@ -4,7 +4,7 @@ import { dropUserDatabases } from '../../../base/engines/mysql/mirrors.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
 import type { RetryPolicy, Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
-import { beginMirroring, endMirroring, fillMirrors } from './mirrored-tables.ts';
+import { beginMirroring, endMirroring, fillMirrors, requireVisibleMirrors } from './mirrored-tables.ts';
 import type { Context } from './orders.ts';
 import { stalledMs } from '../../../base/core/progress.ts';
 
@@ -47,6 +47,7 @@ export function beginMirrors({ cluster, shards, clear }: MirrorOrder): Step<Serv
     async run(context) {
       const clearShard = (session: SqlSession): Promise<void> =>
         clear === undefined ? dropUserDatabases(session) : clear(context, session);
+      if (shards(context).length > 0) await requireVisibleMirrors(context, cluster);
       await beginMirroring(context, cluster, shards(context), clearShard);
       return null;
     },
@@ -66,6 +67,8 @@ export function copyMirrors({ cluster, shards }: MirrorOrder): Step<Services> {
     retry,
     async run(context) {
       await fillMirrors(context, cluster, shards(context));
+      // A database may have been closed meanwhile.
+      if (shards(context).length > 0) await requireVisibleMirrors(context, cluster);
       return null;
     },
   };

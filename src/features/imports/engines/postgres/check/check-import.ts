@@ -34,7 +34,7 @@ import {
   type Server,
 } from './source-access.ts';
 import { readTargetState, type TargetState } from './target-state.ts';
-import { tryDefinitions } from './trial.ts';
+import { tryDefinitions, tryLocale } from './trial.ts';
 import { valueFindings } from './values.ts';
 
 export interface CheckRequest extends Target {
@@ -135,6 +135,7 @@ async function check(request: CheckRequest, source: SqlSession): Promise<CheckRe
     source,
     target,
     request.choices.locale,
+    (wanted) => (isQuick ? Promise.resolve(null) : tryLocale(request, wanted)),
   );
   const findings = [
     ...settingFindings(server),

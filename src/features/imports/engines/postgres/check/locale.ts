@@ -18,6 +18,10 @@ const ofLibrary = (name: string): DatabaseLocale => ({
 const ordersByBytes = ({ provider, collate }: DatabaseLocale): boolean =>
   provider === 'builtin' || (provider === 'libc' && /^(?:C|POSIX)(?:\.|$)/u.test(collate));
 
+/** Every cluster accepts it. */
+const isUsual = ({ provider, collate, ctype }: DatabaseLocale): boolean =>
+  provider === 'libc' && [collate, ctype].every((name) => name === 'C' || name === codePoints);
+
 /** As `--locale` takes it. */
 const orderOf = ({ provider, collate, name }: DatabaseLocale): string =>
   name === null ? collate : `${provider}:${name}`;
@@ -59,6 +63,7 @@ async function localeInEffect(source: SqlSession): Promise<DatabaseLocale> {
 
 /** A collation of the source with the order of this locale; null if it has none. */
 async function collationLike(source: SqlSession, locale: DatabaseLocale): Promise<string | null> {
+  if (locale.rules !== null) return null;
   const language =
     locale.name === null ? locale.collate.replace('UTF-8', 'utf8') : `${locale.name.replace('_', '-')}-x-icu`;
   const [found] = await source.rows(
@@ -91,6 +96,19 @@ export const refusedLocale = (locale: DatabaseLocale, reason: string): Finding =
   advice: `Install it on the machines of all compute nodes and restart these. Or choose --locale ${icuFor(locale)} for the order of the language, or --locale ${codePoints} for that of code points.`,
 });
 
+const replacedLocale = (locale: DatabaseLocale, reason: string): Finding =>
+  warning(
+    'locale',
+    `${refusedLocale(locale, reason).problem} The database gets ${codePoints} instead.`,
+    `To keep the order of the language, choose --locale ${icuFor(locale)}, or install the locale on the machines of all compute nodes and restart these.`,
+  );
+
+const uncheckedOrder = warning(
+  'constraints on text',
+  'The source has no collation with the order of the cluster. So it was not checked whether the rows satisfy their constraints and partition bounds in that order.',
+  'Look for those that compare text with < or >.',
+);
+
 function wantedLocale(own: DatabaseLocale, choice: string | undefined, version: number): DatabaseLocale {
   if (choice?.startsWith('icu:') === true)
     return { ...ofLibrary(codePoints), provider: 'icu', name: choice.slice('icu:'.length) };
@@ -108,15 +126,19 @@ export interface ChosenLocale {
   readonly findings: readonly Finding[];
 }
 
-/** `target.locale`: that of an existing database, which cannot change. */
+/** `target.locale`: that of an existing database, which cannot change. `refusalOf`: asks the cluster. */
 export async function chooseLocale(
   source: SqlSession,
   target: { readonly locale: DatabaseLocale | undefined; readonly version: number },
   choice: string | undefined,
+  refusalOf: (locale: DatabaseLocale) => Promise<string | null>,
 ): Promise<ChosenLocale> {
   const own = await localeInEffect(source);
   const wanted = wantedLocale(own, choice, target.version);
-  const locale = normal(target.locale ?? wanted);
+  const mayGiveWay = choice === undefined && target.locale === undefined && !isUsual(wanted);
+  const refusal = mayGiveWay ? await refusalOf(wanted) : null;
+  // Not ICU, whose index columns could make the cluster refuse a table.
+  const locale = refusal === null ? normal(target.locale ?? wanted) : ofLibrary(codePoints);
   const keepsOrder =
     [own, locale].every(ordersByBytes) || (orderOf(own) === orderOf(locale) && own.rules === locale.rules);
   const keepsLetters = own.ctype === locale.ctype && own.name === locale.name;
@@ -125,6 +147,9 @@ export async function chooseLocale(
       ? 'Check whether applications rely on it.'
       : 'The database exists in the cluster, and keeps its locale. Drop it, or name a new one with --database.';
   const findings = locale.provider === 'libc' && !ordersByBytes(locale) ? [slowOrder(locale)] : [];
+  const newOrder = keepsOrder ? null : await collationLike(source, locale);
+  if (refusal !== null) findings.push(replacedLocale(wanted, refusal));
+  if (!keepsOrder && newOrder === null) findings.push(uncheckedOrder);
   if (choice !== undefined && orderOf(normal(wanted)) !== orderOf(locale))
     findings.push({
       ...warning('locale', `It is ${orderOf(locale)}, not ${choice}.`, advice),
@@ -146,10 +171,5 @@ export async function chooseLocale(
         advice,
       ),
     );
-  return {
-    locale,
-    keepsLetters,
-    newOrder: keepsOrder ? null : await collationLike(source, locale),
-    findings,
-  };
+  return { locale, keepsLetters, newOrder, findings };
 }

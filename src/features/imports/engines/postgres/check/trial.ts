@@ -121,6 +121,29 @@ const cleanUpMs = 120_000;
 /** A compute node lacks the locale, or its version lacks an option. */
 const localeErrors = /^(?:42809|22023|0A000|42601|42P17)$/u;
 
+/** Returns why the cluster refuses the locale, or null. */
+async function createTrialDatabase(target: Target, locale: DatabaseLocale): Promise<string | null> {
+  try {
+    await withMaintenance(target, (session) =>
+      session.query(`CREATE DATABASE ${quoteIdentifier(trialDatabase(target))} ${localeOptions(locale)}`),
+    );
+    return null;
+  } catch (error) {
+    if (!(error instanceof EngineSqlError && localeErrors.test(error.sqlState ?? ''))) throw error;
+    return error.message.split('statement: ').at(-1) ?? '';
+  }
+}
+
+/** The same without keeping the database. */
+export async function tryLocale(target: Target, locale: DatabaseLocale): Promise<string | null> {
+  await dropTrialDatabase(target);
+  try {
+    return await createTrialDatabase(target, locale);
+  } finally {
+    await dropTrialDatabase({ ...target, signal: AbortSignal.timeout(cleanUpMs) });
+  }
+}
+
 /** Creates the definitions in a scratch database of the cluster, to learn what it says about them. `inspect` can use them there. */
 export async function tryDefinitions(
   target: Target & { readonly locale: DatabaseLocale },
@@ -132,18 +155,9 @@ export async function tryDefinitions(
   await dropTrialDatabase(target);
   const start = performance.now();
   const run = async (): Promise<Trial> => {
-    try {
-      await withMaintenance(target, (session) =>
-        session.query(`CREATE DATABASE ${quoteIdentifier(database)} ${localeOptions(target.locale)}`),
-      );
-    } catch (error) {
-      if (!(error instanceof EngineSqlError && localeErrors.test(error.sqlState ?? ''))) throw error;
-      return {
-        findings: [refusedLocale(target.locale, error.message.split('statement: ').at(-1) ?? '')],
-        leftOut: [],
-        seconds: 0,
-      };
-    }
+    const refusal = await createTrialDatabase(target, target.locale);
+    if (refusal !== null)
+      return { findings: [refusedLocale(target.locale, refusal)], leftOut: [], seconds: 0 };
     return withTarget(target, database, async (session) => {
       const { findings, leftOut } = await tryAll(session, definitions, searchPath);
       const seconds = (performance.now() - start) / 1000;
