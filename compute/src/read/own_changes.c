@@ -5,6 +5,7 @@
 
 #include "access/xact.h"
 #include "catalog/pg_class.h"
+#include "nodes/parsenodes.h"
 #include "utils/hsearch.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"

@@ -88,6 +88,9 @@ const slowOrder = (locale: DatabaseLocale): Finding =>
     `With --locale ${icuFor(locale)}, indexes serve these too. ICU orders punctuation and spaces differently.`,
   );
 
+const orderCosts = (locale: DatabaseLocale): Finding[] =>
+  locale.provider === 'libc' && !ordersByBytes(locale) ? [slowOrder(locale)] : [];
+
 export const refusedLocale = (locale: DatabaseLocale, reason: string): Finding => ({
   severity: 'error',
   topic: 'setting',
@@ -117,6 +120,12 @@ function wantedLocale(own: DatabaseLocale, choice: string | undefined, version: 
   return ofLibrary(own.name === 'C' ? 'C' : codePoints);
 }
 
+const compare = (own: DatabaseLocale, locale: DatabaseLocale) => ({
+  keepsOrder:
+    [own, locale].every(ordersByBytes) || (orderOf(own) === orderOf(locale) && own.rules === locale.rules),
+  keepsLetters: own.ctype === locale.ctype && own.name === locale.name,
+});
+
 export interface ChosenLocale {
   readonly locale: DatabaseLocale;
   /** Whether letters have the same cases and classes as on the source. */
@@ -139,14 +148,12 @@ export async function chooseLocale(
   const refusal = mayGiveWay ? await refusalOf(wanted) : null;
   // Not ICU, whose index columns could make the cluster refuse a table.
   const locale = refusal === null ? normal(target.locale ?? wanted) : ofLibrary(codePoints);
-  const keepsOrder =
-    [own, locale].every(ordersByBytes) || (orderOf(own) === orderOf(locale) && own.rules === locale.rules);
-  const keepsLetters = own.ctype === locale.ctype && own.name === locale.name;
+  const { keepsOrder, keepsLetters } = compare(own, locale);
   const advice =
     target.locale === undefined
       ? 'Check whether applications rely on it.'
       : 'The database exists in the cluster, and keeps its locale. Drop it, or name a new one with --database.';
-  const findings = locale.provider === 'libc' && !ordersByBytes(locale) ? [slowOrder(locale)] : [];
+  const findings = orderCosts(locale);
   const newOrder = keepsOrder ? null : await collationLike(source, locale);
   if (refusal !== null) findings.push(replacedLocale(wanted, refusal));
   if (!keepsOrder && newOrder === null) findings.push(uncheckedOrder);
