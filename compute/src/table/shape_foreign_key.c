@@ -11,7 +11,7 @@
 #include "remote/connection.h"
 #include "table/compute_key.h"
 #include "table/foreign_key.h"
-#include "table/keys/key_size.h"
+#include "table/layout/key_size.h"
 #include "table/keys/shape_key.h"
 #include "table/options.h"
 #include "base/quote.h"

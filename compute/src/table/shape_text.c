@@ -12,7 +12,7 @@
 #include "index/virtual_key.h"
 #include "table/keys/key_formula.h"
 #include "table/keys/key_lock.h"
-#include "table/keys/key_size.h"
+#include "table/layout/key_size.h"
 #include "table/keys/overflow.h"
 #include "table/layer.h"
 #include "table/layout/pack.h"

@@ -23,7 +23,7 @@
 
 #include "base/compat.h"
 #include "base/stored_option.h"
-#include "table/keys/key_size.h"
+#include "table/layout/key_size.h"
 #include "table/keys/overflow.h"
 #include "table/keys/shape_key.h"
 #include "table/layer.h"
@@ -329,4 +329,13 @@ kluster_shards_of(const KlusterTableShape *shape)
 		return list_make1_int((int) shape->shard);
 	first = kluster_first_mirror();
 	return lcons_int((int) first, kluster_other_mirrors(kluster_ddl_connection(first)));
+}
+
+bool
+kluster_is_computed_key(const KlusterKeyShape *key)
+{
+	for (int i = 0; i < key->column_count; i++)
+		if (key->expressions[i] != NULL)
+			return true;
+	return key->condition != NULL;
 }

@@ -39,7 +39,7 @@
 #include "table/keys/earlier_key.h"
 #include "table/keys/key_form.h"
 #include "table/keys/key_formula.h"
-#include "table/keys/key_size.h"
+#include "table/layout/key_size.h"
 #include "table/keys/shape_key.h"
 #include "table/options.h"
 

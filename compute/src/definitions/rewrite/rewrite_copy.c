@@ -17,7 +17,7 @@
 #include "remote/statements/progress.h"
 #include "remote/statements/result.h"
 #include "remote/statements/succession.h"
-#include "table/keys/key_size.h"
+#include "table/layout/key_size.h"
 #include "table/keys/overflow.h"
 #include "table/layout/pack.h"
 #include "table/shape_foreign_key.h"

@@ -13,7 +13,7 @@
 #include "definitions/tables/ddl_layout.h"
 #include "definitions/tables/ddl_retype.h"
 #include "definitions/tables/ddl_track.h"
-#include "table/keys/key_size.h"
+#include "table/layout/key_size.h"
 #include "table/layout/pack.h"
 #include "table/layout/row_size.h"
 #include "types/special_value.h"

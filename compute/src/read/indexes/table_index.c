@@ -22,7 +22,7 @@
 #include "base/index_parts.h"
 #include "read/indexes/table_index.h"
 #include "table/keys/key_form.h"
-#include "table/keys/key_size.h"
+#include "table/layout/key_size.h"
 #include "table/keys/shape_key.h"
 #include "table/layer.h"
 #include "table/layout/column_layout.h"

@@ -16,7 +16,7 @@
 
 #include "index/index_column.h"
 #include "table/keys/key_form.h"
-#include "table/keys/key_size.h"
+#include "table/layout/key_size.h"
 #include "table/keys/shape_key.h"
 #include "table/layout/pack.h"
 #include "table/shape_foreign_key.h"

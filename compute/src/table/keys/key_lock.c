@@ -5,7 +5,7 @@
 
 #include "base/quote.h"
 #include "table/keys/key_lock.h"
-#include "table/keys/key_size.h"
+#include "table/layout/key_size.h"
 #include "table/layout/row_size.h"
 #include "types/stand_in.h"
 

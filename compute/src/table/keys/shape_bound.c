@@ -6,7 +6,7 @@
 #include "utils/rel.h"
 
 #include "index/index_column.h"
-#include "table/keys/key_size.h"
+#include "table/layout/key_size.h"
 #include "table/keys/shape_key.h"
 
 /* MySQL has no index on an expression with longer values: in characters, or in bytes for binary values. */

@@ -15,7 +15,7 @@
 #include "table/exclusion.h"
 #include "table/keys/earlier_key.h"
 #include "table/keys/key_form.h"
-#include "table/keys/key_size.h"
+#include "table/layout/key_size.h"
 #include "table/keys/shape_key.h"
 #include "table/shape_text.h"
 
@@ -186,15 +186,6 @@ void
 kluster_read_shape_keys(KlusterTableShape *shape, Relation relation)
 {
 	kluster_read_other_keys(shape, relation, InvalidOid);
-}
-
-bool
-kluster_is_computed_key(const KlusterKeyShape *key)
-{
-	for (int i = 0; i < key->column_count; i++)
-		if (key->expressions[i] != NULL)
-			return true;
-	return key->condition != NULL;
 }
 
 static bool

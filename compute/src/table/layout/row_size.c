@@ -6,7 +6,7 @@
 #include <limits.h>
 
 #include "index/virtual_key.h"
-#include "table/keys/key_size.h"
+#include "table/layout/key_size.h"
 #include "table/layout/pack.h"
 #include "table/layout/row_size.h"
 #include "table/shape_text.h"

@@ -7,7 +7,7 @@
 
 #include <limits.h>
 
-#include "table/keys/key_size.h"
+#include "table/layout/key_size.h"
 #include "table/shape_text.h"
 
 /* The longest prefix. */
