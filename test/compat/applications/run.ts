@@ -35,6 +35,15 @@ const withDjango = (name: string, program: string): Application => ({
   command: ['django-env/bin/python', program],
 });
 
+const fromPypi = (name: string, program: string, packages: readonly string[]): Application => ({
+  name,
+  install: [
+    ['python3', '-m', 'venv', `${name}-env`],
+    [`${name}-env/bin/pip`, 'install', '--quiet', ...packages],
+  ],
+  command: [`${name}-env/bin/python`, program],
+});
+
 const applications: readonly Application[] = [
   fromNpm('graphile-worker'),
   fromNpm('pg-boss'),
@@ -58,30 +67,9 @@ const applications: readonly Application[] = [
     install: [['mvn', '--batch-mode', '--quiet', 'dependency:copy-dependencies', '-DoutputDirectory=jars']],
     command: ['java', '--class-path', 'jars/*', 'Migrate.java'],
   },
-  {
-    name: 'mlflow',
-    install: [
-      ['python3', '-m', 'venv', 'mlflow-env'],
-      ['mlflow-env/bin/pip', 'install', '--quiet', 'mlflow-skinny==3.19.0', 'alembic', 'psycopg2-binary'],
-    ],
-    command: ['mlflow-env/bin/python', 'model-registry.py'],
-  },
-  {
-    name: 'dlt',
-    install: [
-      ['python3', '-m', 'venv', 'dlt-env'],
-      ['dlt-env/bin/pip', 'install', '--quiet', 'dlt[postgres]==1.31.0'],
-    ],
-    command: ['dlt-env/bin/python', 'pipelines.py'],
-  },
-  {
-    name: 'pandas',
-    install: [
-      ['python3', '-m', 'venv', 'pandas-env'],
-      ['pandas-env/bin/pip', 'install', '--quiet', 'pandas==2.3.3', 'sqlalchemy', 'psycopg2-binary'],
-    ],
-    command: ['pandas-env/bin/python', 'frames.py'],
-  },
+  fromPypi('mlflow', 'model-registry.py', ['mlflow-skinny==3.19.0', 'alembic', 'psycopg2-binary']),
+  fromPypi('dlt', 'pipelines.py', ['dlt[postgres]==1.31.0']),
+  fromPypi('pandas', 'frames.py', ['pandas==2.3.3', 'sqlalchemy', 'psycopg2-binary']),
   {
     name: 'duckdb',
     install: [
@@ -109,6 +97,15 @@ const applications: readonly Application[] = [
   },
   withDjango('django', 'django-site.py'),
   withDjango('django-parallel', 'django-parallel.py'),
+  fromPypi('procrastinate', 'deferred_tasks.py', ['procrastinate==3.10.0', 'psycopg[binary]']),
+  fromPypi('langgraph', 'conversations.py', [
+    'langgraph==1.3.6',
+    'langgraph-checkpoint-postgres==3.3.1',
+    'psycopg[binary]',
+  ]),
+  fromPypi('dbos', 'workflows.py', ['dbos==2.31.1']),
+  fromPypi('eventsourcing', 'accounts.py', ['eventsourcing==9.5.6', 'psycopg[binary,pool]']),
+  fromPypi('dbt', 'warehouse.py', ['dbt-core==1.10.23', 'dbt-postgres==1.11.0']),
 ];
 const deadlineMs = 600_000;
 

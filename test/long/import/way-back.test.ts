@@ -108,6 +108,18 @@ describe('the way back', { timeout: 120_000 }, () => {
     );
   });
 
+  it('finds rows by NaN and the infinities, also in packed columns', async () => {
+    const ballast = Array.from({ length: 200 }, (_, number) => `c${String(number)} text`).join();
+    const odd = 'a numeric(5, 1), d date, t timestamp(0), r real, f float8, n int';
+    await cutOver(
+      `CREATE TABLE keyed (${odd}, PRIMARY KEY (a, d, t, r, f)); CREATE TABLE wide (${ballast}, ${odd})`,
+      `INSERT INTO keyed SELECT 'NaN', 'infinity', '-infinity', 'NaN', f, 0 FROM unnest('{Infinity,-Infinity}'::float8[]) f`,
+      "INSERT INTO wide (c199, a, d, t, r, f, n) SELECT 'text', * FROM keyed",
+    );
+    for (const table of ['keyed', 'wide'])
+      await inOneRound(`UPDATE ${table} SET n = 1 WHERE f > 0`, `DELETE FROM ${table} WHERE f < 0`);
+  });
+
   it('finds the rows of a table without a key by their values, with an index', async () => {
     const row = `(true, -5, 1.5, 1e-7, 12.34, 1e40, '$-3.21', 'a"b\\', 'x', 'fine', '\\x00', md5('')::uuid, '2020-02-03', '24:00',
       'infinity', '2020-01-01 10:00+02', '{ "a": 1 }', '{"a": 1}', '1 mon', '10.0.0.1', '(1,2)', '[1,5)', B'101',
