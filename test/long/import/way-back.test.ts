@@ -3,6 +3,7 @@ import { numberOf, textOf } from '../../../src/base/engines/sql.ts';
 import { removeWayBack } from '../../../src/features/imports/engines/postgres/way-back/prepare.ts';
 import { schemaOf } from '../../../src/features/imports/engines/postgres/way-back/state-tables.ts';
 import { endWayBack, lockForEnd } from '../../../src/features/imports/engines/postgres/way-back/state.ts';
+import { sentinelChanges, sentinelTables } from '../../support/import/sentinel-rows.ts';
 import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';
 import { WayBackPair } from '../../support/import/way-back-pair.ts';
 import { TestInstallation } from '../../support/installation.ts';
@@ -86,6 +87,7 @@ describe('the way back', { timeout: 120_000 }, () => {
       'INSERT INTO digested SELECT i, ARRAY[i] FROM generate_series(1, 5) i',
       'INSERT INTO base VALUES (1), (2)',
       'INSERT INTO heir VALUES (1, 1), (2, 2)',
+      ...sentinelTables,
     );
     await inOneRound(
       "UPDATE country SET code = 'deu' WHERE code = 'de'",
@@ -103,21 +105,9 @@ describe('the way back', { timeout: 120_000 }, () => {
       'UPDATE digested SET id = id * 1.00 WHERE id = 3',
       'DELETE FROM digested WHERE id = 4',
       'INSERT INTO digested VALUES (4, NULL), (9, NULL)',
-      'DELETE FROM ONLY base WHERE id = 1',
-      'DELETE FROM heir WHERE id = 2',
+      'DELETE FROM ONLY base WHERE id = 1; DELETE FROM heir WHERE id = 2',
+      ...sentinelChanges,
     );
-  });
-
-  it('finds rows by NaN and the infinities, also in packed columns', async () => {
-    const ballast = Array.from({ length: 200 }, (_, number) => `c${String(number)} text`).join();
-    const odd = 'a numeric(5, 1), d date, t timestamp(0), r real, f float8, n int';
-    await cutOver(
-      `CREATE TABLE keyed (${odd}, PRIMARY KEY (a, d, t, r, f)); CREATE TABLE wide (${ballast}, ${odd})`,
-      `INSERT INTO keyed SELECT 'NaN', 'infinity', '-infinity', 'NaN', f, 0 FROM unnest('{Infinity,-Infinity}'::float8[]) f`,
-      "INSERT INTO wide (c199, a, d, t, r, f, n) SELECT 'text', * FROM keyed",
-    );
-    for (const table of ['keyed', 'wide'])
-      await inOneRound(`UPDATE ${table} SET n = 1 WHERE f > 0`, `DELETE FROM ${table} WHERE f < 0`);
   });
 
   it('finds the rows of a table without a key by their values, with an index', async () => {
