@@ -251,7 +251,7 @@ test('a build goes on when the primary is lost while its rows are filled', async
 
 test('they work on a new shard, in a backup, and in a table that is restored under another name', async () => {
   await session.query('CREATE TABLE everywhere (id int PRIMARY KEY, code text) WITH (shard = all)');
-  await session.query(`${indexes('everywhere')}; INSERT INTO everywhere SELECT * FROM small`);
+  await session.query(`${indexes('everywhere')}; INSERT INTO everywhere SELECT id, code FROM small`);
   await session.query('CREATE INDEX ON everywhere (code)');
   await job('add_shards', { shards: '1', nodes: '3' });
   await expectWorking('everywhere');

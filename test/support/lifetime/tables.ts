@@ -22,6 +22,8 @@ export interface Table {
   /** Whether `id` alone is a key to which others can refer. */
   isReferable: boolean;
   isPartitioned: boolean;
+  /** Whether it has the columns of `ballast`. */
+  readonly isWide: boolean;
   /** The table to which `parent` refers. */
   parent: Table | null;
   /** The highest `id` so far. */
@@ -94,6 +96,7 @@ export class TableMaker {
       columns: Array.from({ length: columns }, () => this.column()),
       isReferable: false,
       isPartitioned: false,
+      isWide: this.#made % 3 === 0,
       parent: null,
       rows: 0,
     };
@@ -112,7 +115,7 @@ export class TableMaker {
       'id int NOT NULL',
       `key ${table.key.sql} NOT NULL`,
       `serial ${random.pick(['bigserial', 'bigint GENERATED ALWAYS AS IDENTITY'])}`,
-      ...(this.#made % 3 === 0 ? ballast : []),
+      ...(table.isWide ? ballast : []),
       String.raw`email text DEFAULT 'it''s é \', amount int NOT NULL DEFAULT 0, parent int, body text`,
       'twice bigint GENERATED ALWAYS AS (amount * 2) STORED',
       ...table.columns.map(({ name, type }) => `${name} ${type.sql}`),
