@@ -18,7 +18,6 @@
 #include "storage/latch.h"
 #include "storage/shmem.h"
 #include "tcop/tcopprot.h"
-#include "utils/acl.h"
 #include "utils/guc.h"
 #include "utils/timestamp.h"
 
@@ -30,9 +29,6 @@
 #include "drain.h"
 #include "remote/connections/fence.h"
 #include "topology/topology.h"
-
-/* How the application_name of Kluster's own sessions begins. */
-#define OWN_NAME "kluster"
 
 /* Both in ms. */
 #define NEXT_MESSAGE_WAIT 200
@@ -180,12 +176,8 @@ leave(int code, Datum argument)
 }
 
 void
-kluster_admit_unless_drained(const char *user, const char *application)
+kluster_admit_unless_drained(void)
 {
-	if (application != NULL && strncmp(application, OWN_NAME, strlen(OWN_NAME)) == 0 &&
-		superuser_arg(get_role_oid(user, true)))
-		return;
-
 	/* PostgreSQL ignores this signal in sessions. */
 	pqsignal(SIGUSR2, end_if_idle);
 	on_shmem_exit(leave, 0);

@@ -20,8 +20,8 @@
 
 #include "postgres.h"
 
-/* After a successful login over TCP. `application`: the client's application_name, or NULL. */
-extern void kluster_admit_unless_drained(const char *user, const char *application);
+/* After a successful login over TCP. Not for the manager. */
+extern void kluster_admit_unless_drained(void);
 
 extern bool kluster_dismisses(void);
 

@@ -75,6 +75,7 @@
 #include "large_objects/first_object.h"
 #include "large_objects/object_statements.h"
 #include "large_objects/shown_objects.h"
+#include "manager_login.h"
 #include "read/calls.h"
 #include "read/cursor.h"
 #include "read/expressions/risk.h"
@@ -155,8 +156,10 @@ authenticated(Port *port, int status)
 	kluster_admit(port->user_name, status);
 
 	/* Last, so that a drain does not wait for a login that waits. */
-	if (status == STATUS_OK && port->raddr.addr.ss_family != AF_UNIX)
-		kluster_admit_unless_drained(port->user_name, port->application_name);
+	if (status == STATUS_OK && kluster_is_manager(port))
+		kluster_enter_closed_database(port->database_name);
+	else if (status == STATUS_OK && port->raddr.addr.ss_family != AF_UNIX)
+		kluster_admit_unless_drained();
 }
 
 /* Runs a step of a statement. The statistics must learn when an error leaves the outermost one. */

@@ -138,8 +138,8 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
   ],
   already_running: ['此安装的服务器已在运行。', '直接使用，或先用 kluster down 停止。'],
   database_closed: [
-    '数据库不允许连接，新分片无法获得其中的镜像表。',
-    '执行 ALTER DATABASE … ALLOW_CONNECTIONS true，并保持到任务结束。恢复时请使用分片数与备份相同的集群。',
+    '旧版本的计算节点无法复制不允许连接的数据库中的镜像表。',
+    '更新集群，或执行 ALTER DATABASE … ALLOW_CONNECTIONS true 并保持到任务结束。',
   ],
   shard_holds_tables: ['分片中仍有表。', '用 expand_cluster 把消息中列出的表移到其他分片，再删除分片。'],
   shard_keeps_old_tables: [

@@ -1,43 +1,66 @@
+import { readFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
-import { CatalogProbe } from '../../support/catalog/catalog-probe.ts';
-import { TestInstallation } from '../../support/installation.ts';
-import { scratchDirectory } from '../../support/scratch.ts';
+import { PairGround, patience } from '../../support/standby/local-pair.ts';
 
-const network = '127.0.120';
+const texts = Array.from({ length: 300 }, (_, at) => `c${String(at)} text DEFAULT 'text ${String(at)}'`);
+const tables = `
+  CREATE TABLE kind (id int PRIMARY KEY) WITH (shard = all); INSERT INTO kind VALUES (1);
+  CREATE TABLE frame (id serial PRIMARY KEY, f float8, ${texts.join(', ')}, n numeric(9,2), d date);
+  INSERT INTO frame (f, n, d) VALUES ('-Infinity', 'NaN', 'infinity')`;
+const content = "SELECT concat_ws(' ', id, f, c299, n, d) AS line FROM frame JOIN kind USING (id)";
 
-test('jobs neither miss nor lose the tables of a closed database', async () => {
-  const installation = await TestInstallation.start(await scratchDirectory(), { network, machines: 1 });
-  onTestFinished(() => installation.close());
-  const probe = await CatalogProbe.open(installation.home);
-  onTestFinished(() => probe.close());
-  const size = { shards: '1', nodes: '1' };
-  const created = await installation.done('create_cluster', {
-    ...size,
-    ha_mode: 'no_rep',
-    comps: '1',
-    dbcfg: '1',
-  });
-  const id = Number(created.attachment?.['cluster_id']);
-  const { comps, shards } = await probe.cluster(id);
-  const { hostaddr, port } = comps[0] ?? expect.fail();
-  const address = { hostaddr, port, ...(await probe.account(id, 'application')), statementTimeoutMs: 60_000 };
-  const run = (database: string, text: string) =>
-    withPostgres({ ...address, database }, AbortSignal.timeout(60_000), (session) => session.query(text));
+test('closed templates get new shards and compute nodes, move, and are copied on replicas too', async () => {
+  const ground = await PairGround.start('127.0.120');
+  onTestFinished(() => ground.close());
+  await ground.installation.restartManagerWith({ retention: { definitionDays: 4 / 86_400 } });
+  const id = await ground.createCluster({ shards: '1', nodes: '3', ha_mode: 'rbr' });
+  const job = (type: string, paras: object) => ground.done(type, { cluster_id: id, ...paras });
+  const run = async (database: string, text: string, comp = 0) =>
+    withPostgres({ ...(await ground.address(id, comp)), database }, AbortSignal.timeout(60_000), (session) =>
+      session.query(text),
+    );
 
   await run('postgres', 'CREATE DATABASE mould');
-  await run(
-    'mould',
-    'CREATE TABLE kind (id int PRIMARY KEY) WITH (shard = all); INSERT INTO kind VALUES (1); CREATE TABLE single ()',
+  await run('mould', tables);
+  const superuser = {
+    ...(await ground.address(id)),
+    ...(await ground.probe.account(id, 'compute_superuser')),
+  };
+  await withPostgres({ ...superuser, database: 'template1' }, AbortSignal.timeout(60_000), (session) =>
+    session.query('GRANT CREATE ON SCHEMA public TO PUBLIC'),
   );
-  await run('postgres', 'ALTER DATABASE mould ALLOW_CONNECTIONS false');
-  const refused = await installation.run('add_shards', { ...size, cluster_id: id });
-  expect(refused.error?.message).toContain('may have mirrored tables: mould');
-  await run('postgres', 'ALTER DATABASE mould ALLOW_CONNECTIONS true');
-  await installation.done('add_shards', { ...size, cluster_id: id });
-  await run('postgres', 'ALTER DATABASE mould ALLOW_CONNECTIONS false');
-  const kept = await installation.run('delete_shard', { cluster_id: id, shard_id: shards[0]?.id });
-  expect(kept.error?.message).toContain('single');
-  await run('postgres', 'CREATE DATABASE casting TEMPLATE mould');
-  expect(await run('casting', 'DELETE FROM kind RETURNING id')).toEqual([{ id: 1 }]);
-});
+  await run('template1', 'CREATE TABLE public.common (id int PRIMARY KEY); INSERT INTO common VALUES (7)');
+  await run('postgres', 'ALTER DATABASE mould IS_TEMPLATE true ALLOW_CONNECTIONS false');
+  await job('add_shards', { shards: '1', nodes: '3' });
+  const [first, second] = (await ground.probe.cluster(id)).shards;
+  await job('expand_cluster', {
+    src_shard_id: first?.id,
+    dst_shard_id: second?.id,
+    table_list: 'mould.public.frame,template1.public.common',
+  });
+  await job('delete_shard', { shard_id: first?.id, drop_old_tables: 1 });
+
+  await run('postgres', 'CREATE VIEW churn AS SELECT 1; DROP VIEW churn;'.repeat(80));
+  await expect
+    .poll(
+      async () =>
+        (await readFile(ground.installation.home.managerLog, 'utf8')).match(/DDL log .*compacted.*/g)?.at(-1),
+      patience,
+    )
+    .toContain('was compacted');
+  await job('add_comps', { comps: 1 });
+  // This session has the manager's application_name, but not its role.
+  for (const comp of [0, 1])
+    await expect(run('mould', content, comp)).rejects.toThrow('not currently accepting connections');
+
+  await run('postgres', 'CREATE DATABASE casting TEMPLATE mould', 1);
+  await run('postgres', 'CREATE DATABASE usual', 1);
+  const primary = second?.primary ?? expect.fail();
+  await job('manual_switch', {
+    shard_id: second?.id,
+    master_hostaddr: `${primary.hostaddr}_${String(primary.port)}`,
+  });
+  expect(await run('casting', content)).toEqual([{ line: '1 -Infinity text 299 NaN infinity' }]);
+  expect(await run('usual', 'TABLE common')).toEqual([{ id: 7 }]);
+}, 600_000);

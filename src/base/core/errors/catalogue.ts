@@ -338,8 +338,8 @@ export const errorCatalogue = {
   database_closed: {
     code: 70001,
     status: 409,
-    meaning: 'A new shard cannot get the mirrored tables of a database that allows no connections.',
-    hint: 'Run ALTER DATABASE … ALLOW_CONNECTIONS true until the job has ended. For a restore, use a cluster with as many shards as the backup.',
+    meaning: 'Compute nodes of an earlier version cannot copy the mirrored tables of a closed database.',
+    hint: 'Update the cluster, or run ALTER DATABASE … ALLOW_CONNECTIONS true until the job has ended.',
   },
   shard_holds_tables: {
     code: 70504,

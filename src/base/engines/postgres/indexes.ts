@@ -1,6 +1,7 @@
 import { quotedName } from '../../core/parameters/sql-name.ts';
 import { numberOf, textOf, textOrNull, type SqlAddress, type SqlSession } from '../sql.ts';
 import { withPostgres } from './connection.ts';
+import { mayHaveTables } from './databases.ts';
 import { quoteIdentifier } from './quote.ts';
 
 /** What a compute node knows about the indexes of the tables on shards (`compute/src/index/index_column.h`). */
@@ -110,9 +111,7 @@ export async function inEachDatabase<Result>(
   work: (session: SqlSession, database: string) => Promise<Result>,
 ): Promise<readonly Result[]> {
   const databases = await withPostgres(address, signal, (session) =>
-    session.rows(
-      "SELECT datname::text FROM pg_database WHERE datallowconn AND datname <> 'template1' ORDER BY 1",
-    ),
+    session.rows(`SELECT datname::text FROM pg_database WHERE ${mayHaveTables} ORDER BY 1`),
   );
   const results: Result[] = [];
   for (const database of databases.map((row) => textOf(row, 'datname')))

@@ -1,5 +1,6 @@
 import { textOf, textOrNull, type SqlAddress, type SqlSession } from '../sql.ts';
 import { withPostgres } from './connection.ts';
+import { admitsManager } from './databases.ts';
 import { readShardedTables, type ShardedTable } from './sharded-tables.ts';
 
 /** Functions for mirrored tables. They run on a compute node, in superuser sessions. */
@@ -10,22 +11,23 @@ export type MirroredTable = Pick<ShardedTable, 'homeDatabase' | 'relation' | 'da
 const definitionsTimeoutMs = 90_000;
 const copyTimeoutMs = 120_000;
 
-/** From all open databases of the compute node. */
+/** From all databases of the compute node. */
 export async function readMirroredTables(
   address: SqlAddress,
   signal: AbortSignal,
 ): Promise<readonly MirroredTable[]> {
+  // The tables of the superuser do not make template1 count as used.
   const tables = [
-    ...(await readShardedTables(address, signal)),
+    ...(await readShardedTables(address, signal)).filter(({ homeDatabase }) => homeDatabase !== 'template1'),
     ...(await readShardedTables(address, signal, 'template1')),
   ];
   return tables.filter(({ shard }) => shard === 'all');
 }
 
-/** Those of users with ALLOW_CONNECTIONS false. */
+/** Those with ALLOW_CONNECTIONS false, if the extension is too old to let the manager in. */
 export async function readClosedDatabases(session: SqlSession): Promise<readonly string[]> {
   const rows = await session.rows(
-    "SELECT datname::text FROM pg_database WHERE NOT datallowconn AND datname <> 'template0'",
+    `SELECT datname::text FROM pg_database WHERE NOT (datallowconn OR ${admitsManager}) AND datname <> 'template0'`,
   );
   return rows.map((row) => textOf(row, 'datname'));
 }

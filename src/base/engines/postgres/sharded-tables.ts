@@ -2,6 +2,7 @@ import Type from 'typebox';
 import Value from 'typebox/value';
 import { numberOf, textOf, type SqlAddress, type SqlRow, type SqlSession, overAllTables } from '../sql.ts';
 import { withPostgres } from './connection.ts';
+import { admitsManager, mayHaveTables } from './databases.ts';
 import { readGroupedPartitions } from './partition-groups.ts';
 
 /** A table with rows in MySQL, as a compute node describes it. */
@@ -58,7 +59,7 @@ const selectTables = `
    WHERE option.shard IS NOT NULL
    ORDER BY relation.oid`;
 
-/** From all open databases of the compute node except template1, or from one. */
+/** From all databases of the compute node, or from one. */
 export async function readShardedTables(
   address: SqlAddress,
   signal: AbortSignal,
@@ -67,7 +68,7 @@ export async function readShardedTables(
   const databases = await withPostgres(address, signal, (session) =>
     session.rows(
       `SELECT datname::text FROM pg_database
-        WHERE datallowconn AND coalesce(datname = $1::text, datname <> 'template1') ORDER BY datname`,
+        WHERE ${admitsManager} AND coalesce(datname = $1::text, ${mayHaveTables}) ORDER BY datname`,
       [only ?? null],
     ),
   );

@@ -1,6 +1,7 @@
 import type { TableDefinitionJson, TableNameJson } from '../../core/api/tables-json.ts';
 import { textOf, textOrNull, type SqlAddress, type SqlRow } from '../sql.ts';
 import { withPostgres } from './connection.ts';
+import { mayHaveTables } from './databases.ts';
 
 const selectTable = `
   SELECT relation.oid::bigint AS relation FROM pg_class AS relation
@@ -41,9 +42,7 @@ export async function readTableDefinition(
   signal: AbortSignal,
 ): Promise<TableDefinitionJson | undefined> {
   const databases = await withPostgres(address, signal, (session) =>
-    session.rows("SELECT FROM pg_database WHERE datname = $1 AND datallowconn AND datname <> 'template1'", [
-      database,
-    ]),
+    session.rows(`SELECT FROM pg_database WHERE datname = $1 AND ${mayHaveTables}`, [database]),
   );
   if (databases.length === 0) return undefined;
   return withPostgres({ ...address, database }, signal, async (session) => {

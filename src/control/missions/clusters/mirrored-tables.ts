@@ -10,7 +10,6 @@ import {
   readMirrors,
   recordMirrors,
 } from '../../../base/engines/mysql/mirrors.ts';
-import { readUserTables } from '../../../base/engines/mysql/user-tables.ts';
 import { withPostgres } from '../../../base/engines/postgres/connection.ts';
 import {
   copyMirroredRows,
@@ -74,25 +73,14 @@ async function fullShards({ services, signal }: Context, cluster: ClusterId): Pr
   return full.map(({ id }) => id);
 }
 
-/**
- * The catalogs of a closed database cannot be read, so each of its tables that all shards have may be mirrored.
- * @throws KlusterError database_closed
- */
+/** @throws KlusterError database_closed */
 export async function requireVisibleMirrors(context: Context, cluster: ClusterId): Promise<void> {
   const compute = await answeringCompute(context.services, cluster, context.signal);
   const closed = await withPostgres(compute, context.signal, readClosedDatabases);
-  if (closed.length === 0) return;
-  const shards: ReadonlySet<string>[] = [];
-  for (const id of await fullShards(context, cluster)) {
-    const tables = await onShard(context, id, readUserTables);
-    shards.push(new Set(tables.map(({ database, table }) => `${database}.${table}`)));
-  }
-  const everywhere = [...(shards[0] ?? [])].filter((table) => shards.every((shard) => shard.has(table)));
-  const names = closed.filter((name) => everywhere.some((table) => table.startsWith(`${name}_$$_`)));
-  if (names.length > 0)
+  if (closed.length > 0)
     throw new KlusterError(
       'database_closed',
-      `These databases allow no connections, and may have mirrored tables: ${names.join(', ')}`,
+      `These databases allow no connections, and may have mirrored tables: ${closed.join(', ')}`,
     );
 }
 

@@ -1,5 +1,6 @@
 import { numberOf, textOf, type SqlAddress, type SqlSession } from '../../sql.ts';
 import { withPostgres } from '../connection.ts';
+import { admitsManager } from '../databases.ts';
 import { settingsStatement } from '../session-settings.ts';
 import { selectDescription, describingSettings, readerName, selectDigests } from './description.ts';
 
@@ -37,9 +38,9 @@ export async function readDescription(
   ): Promise<Result> =>
     withPostgres({ ...address, database, statementTimeoutMs, options: '-c role=none' }, signal, work);
   const list = async (session: SqlSession): Promise<readonly string[]> =>
-    (
-      await session.rows('SELECT datname::text FROM pg_database WHERE datallowconn AND datconnlimit <> -2')
-    ).map((row) => textOf(row, 'datname'));
+    (await session.rows(`SELECT datname::text FROM pg_database WHERE ${admitsManager}`)).map((row) =>
+      textOf(row, 'datname'),
+    );
   const digests = new Map<string, { common: string; detail: string }>();
   const found = { version: '', changedByHand: 0 };
   for (const database of of.databases ?? (await within('postgres', list)))

@@ -1,4 +1,4 @@
-import { selectLocale } from '../database-locale.ts';
+import { selectLocale } from '../databases.ts';
 import { quoteText } from '../quote.ts';
 
 /**

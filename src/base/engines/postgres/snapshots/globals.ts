@@ -1,4 +1,4 @@
-import { selectLocale } from '../database-locale.ts';
+import { selectLocale } from '../databases.ts';
 import { quoteText } from '../quote.ts';
 import { ownRoles } from './description.ts';
 
@@ -56,9 +56,9 @@ export const firstQueries = (application: string): readonly string[] => [
   `SELECT format('CREATE DATABASE %I LC_COLLATE %L LC_CTYPE %L', datname, datcollate, datctype)
           || concat(format(' LOCALE_PROVIDER %1$s %1$s_locale ', provider) || quote_literal(name), ' ICU_RULES ' || quote_literal(rules)) AS source
      FROM pg_database, LATERAL (${selectLocale('pg_database')}) AS locale WHERE oid >= 16384 ORDER BY oid`,
-  `SELECT format('ALTER DATABASE %1$I OWNER TO %2$s; ALTER DATABASE %1$I CONNECTION LIMIT %3$s IS_TEMPLATE %4$s',
-                 datname, datdba::regrole, datconnlimit, datistemplate::text) AS source
-     FROM pg_database WHERE datallowconn`,
+  `SELECT format('ALTER DATABASE %1$I OWNER TO %2$s; ALTER DATABASE %1$I CONNECTION LIMIT %3$s IS_TEMPLATE %4$s ALLOW_CONNECTIONS %5$s',
+                 datname, datdba::regrole, datconnlimit, datistemplate::text, datallowconn::text) AS source
+     FROM pg_database WHERE datname <> 'template0'`,
 ];
 
 const settings = `pg_db_role_setting LEFT JOIN pg_authid ON pg_authid.oid = setrole LEFT JOIN pg_database ON pg_database.oid = setdatabase`;

@@ -1,4 +1,4 @@
-import { localeOptions } from '../../../../../base/engines/postgres/database-locale.ts';
+import { localeOptions } from '../../../../../base/engines/postgres/databases.ts';
 import type { SqlSession } from '../../../../../base/engines/sql.ts';
 import { reportOf } from '../../../core/check-report.ts';
 import type { Definition } from '../../../core/definitions.ts';

@@ -1,5 +1,5 @@
 import Type from 'typebox';
-import { DatabaseLocale, selectLocale } from '../../../../../base/engines/postgres/database-locale.ts';
+import { DatabaseLocale, selectLocale } from '../../../../../base/engines/postgres/databases.ts';
 import { textOf, type SqlSession } from '../../../../../base/engines/sql.ts';
 import type { Finding } from '../../../core/findings.ts';
 import { typedRows } from '../definitions/catalog-query.ts';

@@ -1,5 +1,5 @@
 import Type from 'typebox';
-import type { DatabaseLocale } from '../../../../../base/engines/postgres/database-locale.ts';
+import type { DatabaseLocale } from '../../../../../base/engines/postgres/databases.ts';
 import { numberOf } from '../../../../../base/engines/sql.ts';
 import { someNames } from '../../../core/definitions.ts';
 import type { Finding } from '../../../core/findings.ts';

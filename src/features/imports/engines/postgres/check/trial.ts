@@ -1,5 +1,5 @@
 import { valuesField } from '../../../../../base/core/user-values.ts';
-import { localeOptions, type DatabaseLocale } from '../../../../../base/engines/postgres/database-locale.ts';
+import { localeOptions, type DatabaseLocale } from '../../../../../base/engines/postgres/databases.ts';
 import { quoteIdentifier } from '../../../../../base/engines/postgres/quote.ts';
 import { EngineSqlError } from '../../../../../base/engines/sql-error.ts';
 import { MissingDefinitions, someNames, type Definition } from '../../../core/definitions.ts';

@@ -27,3 +27,11 @@ export const localeOptions = ({ provider, collate, ctype, name, rules }: Databas
     ...(name === null ? [] : [`LOCALE_PROVIDER ${provider} ${provider}_locale ${quoteText(name)}`]),
     ...(rules === null ? [] : [`ICU_RULES ${quoteText(rules)}`]),
   ].join(' ');
+
+/** A condition for `pg_database` of a compute node. Since extension 1.9, the manager also gets into closed databases. */
+export const admitsManager = `(datconnlimit <> -2 AND (datallowconn OR datname <> 'template0' AND EXISTS (
+  SELECT FROM pg_extension WHERE extname = 'kluster' AND split_part(extversion, '.', 2)::int >= 9)))`;
+
+/** The same without an unused template1, where a session would delay each CREATE DATABASE. */
+export const mayHaveTables = `(${admitsManager} AND (datname <> 'template1' OR EXISTS (
+  SELECT FROM pg_shdepend WHERE dbid = pg_database.oid AND classid = 'pg_class'::regclass AND deptype = 'o')))`;
