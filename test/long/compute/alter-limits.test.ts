@@ -67,3 +67,43 @@ test(
     expect(await openIntents(node)).toBe(0);
   },
 );
+
+test('a table with more columns than a shard has is refused at its definition', async () => {
+  const one = await node.session();
+  const columns = Array.from({ length: 1014 }, (_, at) => `c${String(at)} int`).join(', ');
+  await expect(one.query(`CREATE TABLE widest (${columns}, more int)`)).rejects.toMatchObject({
+    code: '54011',
+  });
+  await one.query(`CREATE TABLE widest (${columns}); INSERT INTO widest (c1013) VALUES (1)`);
+  await expect(one.query('ALTER TABLE widest ADD more int')).rejects.toMatchObject({ code: '54011' });
+  expect((await one.query('UPDATE widest SET c0 = c1013 RETURNING c0')).rows).toEqual([{ c0: 1 }]);
+  await one.query('DROP TABLE widest');
+});
+
+test.for([
+  ['numeric(9,2)', 'NaN'],
+  ['date', 'infinity'],
+  ['timestamp(0)', '-infinity'],
+] as const)('a column of %s without room refuses %s, until the hint is followed', async ([type, value]) => {
+  const one = await node.session();
+  await one.query(
+    `SET kluster.special_values = off; CREATE TABLE tight (v ${type}); RESET kluster.special_values`,
+  );
+  const insert = () => one.query('INSERT INTO tight VALUES ($1)', [value]);
+  await expect(insert()).rejects.toMatchObject({ hint: expect.stringContaining('USING coalesce(column)') });
+  await one.query(`ALTER TABLE tight ALTER v TYPE ${type} USING coalesce(v)`);
+  await insert();
+  expect((await one.query('SELECT v::text FROM tight')).rows).toEqual([{ v: value }]);
+  await one.query('DROP TABLE tight');
+});
+
+test('a mapped table gets no sentinel, which its programs would take for a number', async () => {
+  const one = await node.session();
+  await rowsAt(node, 1, 'CREATE DATABASE theirs');
+  await rowsAt(node, 1, 'CREATE TABLE theirs.gauge (id int PRIMARY KEY, v double)');
+  await one.query(`CREATE FOREIGN TABLE gauge (id int, v float8) SERVER kluster OPTIONS (shard '1', remote_database 'theirs');
+    INSERT INTO gauge VALUES (1, 2)`);
+  for (const change of ["INSERT INTO gauge VALUES (2, 'NaN')", "UPDATE gauge SET v = 'Infinity'"])
+    await expect(one.query(change)).rejects.toThrow('cannot store');
+  expect((await one.query('TABLE gauge')).rows).toEqual([{ id: 1, v: 2 }]);
+});

@@ -89,7 +89,8 @@ has_room_for_layers(const KlusterTableShape *after)
 		const KlusterColumnShape *from = before == NULL ? NULL : kluster_shape_column(before, to->number);
 
 		layered.columns[i] = *to;
-		layered.columns[i].has_layer |= from != NULL && kluster_rewrites_column(from, to);
+		layered.columns[i].has_layer |=
+			from != NULL ? kluster_rewrites_column(from, to) : kluster_rewrites_for_column(to);
 	}
 	size = kluster_row_size(&layered);
 	pfree(layered.columns);
@@ -134,7 +135,7 @@ gains_by_layer(const KlusterTableShape *before, const KlusterTableShape *after, 
 		return kluster_rewrites_column(from, to) && kluster_fits_layer(after, from, to);
 	/* MySQL would have no visible column between two steps. */
 	return before->column_count > 0 && kluster_rewrites_for_column(to) && !is_indexed(after, to, false) &&
-		   kluster_may_decide();
+		   has_room_for_layers(after) && kluster_may_decide();
 }
 
 void

@@ -184,6 +184,7 @@ size_until_commit(const Review *review)
 
 		if (column->relid != review->shape->relid)
 			continue;
+		size.columns += column->size.columns;
 		size.in_row += column->size.in_row;
 		size.in_page += column->size.in_page;
 	}
@@ -269,24 +270,60 @@ review_row(Review *review)
 					 "The columns of its keys do not fit into a row of MySQL.");
 }
 
+/* The size of a row in a new copy of the table. */
+static KlusterRowSize
+size_after_rewrite(const KlusterTableShape *shape)
+{
+	KlusterTableShape plain = *shape;
+	KlusterRowSize size;
+
+	plain.columns = palloc(sizeof(KlusterColumnShape) * shape->column_count);
+	for (int i = 0; i < shape->column_count; i++)
+	{
+		plain.columns[i] = shape->columns[i];
+		plain.columns[i].has_layer = false;
+	}
+	size = kluster_row_size(&plain);
+	pfree(plain.columns);
+	return size;
+}
+
 KlusterTableShape *
 kluster_review_layout(Oid relid)
 {
 	Review review = {kluster_shape_at_shards(relid), kluster_read_shape(relid)};
-	KlusterRowSize size;
+	int columns;
 
 	review.in_keys = kluster_indexed_columns(review.shape, true);
 	review.indexed = kluster_indexed_columns(review.shape, false);
 	review_columns(&review);
-	size = size_until_commit(&review);
-	if (size.columns > MOST_COLUMNS &&
-		(review.before == NULL || size.columns > kluster_row_size(review.before).columns))
+	columns = size_after_rewrite(review.shape).columns;
+	if (columns > MOST_COLUMNS &&
+		(review.before == NULL || columns > size_after_rewrite(review.before).columns))
 		refuse_width(review.shape, ERRCODE_TOO_MANY_COLUMNS,
-					 psprintf("With those for its indexes it needs %d columns, and can have %d.",
-							  size.columns, MOST_COLUMNS));
-	if (exceeds(size, FILLED_ROW_BYTES, FILLED_PAGE_BYTES) && may_add_layouts())
+					 psprintf("With those for its indexes it needs %d columns, and can have %d.", columns,
+							  MOST_COLUMNS));
+	if (exceeds(size_until_commit(&review), FILLED_ROW_BYTES, FILLED_PAGE_BYTES) && may_add_layouts())
 		review_row(&review);
 	return review.shape;
+}
+
+static bool
+fits(KlusterRowSize size)
+{
+	return size.columns <= MOST_COLUMNS && !exceeds(size, KLUSTER_ROW_BYTES, KLUSTER_PAGE_BYTES);
+}
+
+/* Do new columns need the room that layers and dropped columns take? */
+static bool
+needs_their_room(const KlusterTableShape *before, const KlusterTableShape *after)
+{
+	Review review = {before, unconstify(KlusterTableShape *, after)};
+	bool adds = kluster_other_index_columns(after->index_columns, before->index_columns) != NIL;
+
+	for (int i = 0; i < after->column_count; i++)
+		adds |= former(&review, &after->columns[i]) == NULL;
+	return adds && !fits(size_until_commit(&review)) && fits(size_after_rewrite(after));
 }
 
 bool
@@ -307,5 +344,5 @@ kluster_changes_layout(const KlusterTableShape *before, const KlusterTableShape 
 			return true;
 	}
 	/* A dropped column reads the pack until the commit. */
-	return kluster_has_pack(before) && !kluster_has_pack(after);
+	return (kluster_has_pack(before) && !kluster_has_pack(after)) || needs_their_room(before, after);
 }

@@ -37,6 +37,9 @@
 /* Others have written more during an online ALTER TABLE than innodb_online_alter_log_max_size. */
 #define ONLINE_LOG_IS_FULL 1799
 
+/* The old values of a changed row and of its index entries need more than a page. */
+#define UNDO_RECORD_IS_TOO_BIG 1713
+
 /* A value cannot be cast for a multi-valued index. */
 #define INDEXED_JSON_IS_INVALID 3903
 
@@ -104,6 +107,7 @@ sqlstate_of(unsigned int code)
 		case ER_TOO_MANY_KEY_PARTS:
 		case ER_TOO_LONG_KEY:
 		case ER_NET_PACKET_TOO_LARGE:
+		case UNDO_RECORD_IS_TOO_BIG:
 		case CASCADE_IS_TOO_DEEP:
 			return ERRCODE_PROGRAM_LIMIT_EXCEEDED;
 		case ONLINE_LOG_IS_FULL:
@@ -220,6 +224,8 @@ limit_message(unsigned int code)
 			return "a table can have at most 64 indexes on a shard";
 		case ER_TOO_BIG_ROWSIZE:
 			return "the columns of the table are too wide for a row on a shard";
+		case UNDO_RECORD_IS_TOO_BIG:
+			return "the indexed values of a row are too long together for this change on a shard";
 		default:
 			return NULL;
 	}
@@ -239,6 +245,8 @@ hint_of(unsigned int code)
 			return "Drop an index. Each needs up to three on the shard, and a foreign key may need one.";
 		case ER_TOO_BIG_ROWSIZE:
 			return "Use text instead of varchar(n) for columns that are in no key, or divide the table.";
+		case UNDO_RECORD_IS_TOO_BIG:
+			return "Change fewer indexed columns in one statement, or index an expression, such as left(body, 200).";
 		case ER_TABLE_DEF_CHANGED:
 			return "The table was altered after this transaction took its snapshot. Run the transaction again.";
 		case ONLINE_LOG_IS_FULL:

@@ -19,6 +19,7 @@
 #include "table/layout/key_size.h"
 #include "table/keys/shape_key.h"
 #include "table/layout/pack.h"
+#include "table/layout/row_size.h"
 #include "table/shape_foreign_key.h"
 #include "table/shape_text.h"
 
@@ -178,12 +179,32 @@ has_good_lengths(const KlusterTableShape *before, const KlusterTableShape *after
 	return !has_changed || row <= ROW_BYTES;
 }
 
+/* The columns of the shard's keys cannot be packed, so they must leave a part of the row to the others. */
+static bool
+keys_leave_room(const KlusterTableShape *shape)
+{
+	const Bitmapset *in_keys = kluster_indexed_columns(shape, true);
+	int in_page = 0;
+	int in_row = 0;
+
+	for (int i = 0; i < shape->column_count; i++)
+	{
+		KlusterColumnShape plain = {.type = shape->columns[i].type};
+
+		if (!bms_is_member(shape->columns[i].number, in_keys))
+			continue;
+		in_page += kluster_column_size(&plain).in_page;
+		in_row += kluster_column_size(&plain).in_row;
+	}
+	return in_page <= KLUSTER_PAGE_BYTES * 3 / 4 && in_row <= KLUSTER_ROW_BYTES * 3 / 4;
+}
+
 static bool
 has_room(Relation table, Relation index)
 {
 	KlusterTableShape *after = supposed_shape(table, index, true);
 
-	return kluster_keys_fit(after) &&
+	return kluster_keys_fit(after) && (index->rd_index->indisprimary || keys_leave_room(after)) &&
 		   has_good_lengths(supposed_shape(table, index, false), after,
 							index->rd_index->indisprimary ? LEAST_PRIMARY_BYTES : LEAST_BYTES);
 }
@@ -210,7 +231,7 @@ kluster_has_room_for_foreign_key(Relation table, Oid constraint)
 {
 	KlusterTableShape *after = linked_shape(table, InvalidOid);
 
-	return kluster_keys_fit(after) &&
+	return kluster_keys_fit(after) && keys_leave_room(after) &&
 		   has_good_lengths(linked_shape(table, constraint), after, LEAST_PRIMARY_BYTES);
 }
 
