@@ -291,19 +291,14 @@ kluster_finish_changing(EState *estate)
 	MemoryContextSwitchTo(caller);
 }
 
-/* NULL is COPY. ON CONFLICT DO UPDATE has a second entry for its table. */
+/* NULL is COPY. Any other statement may hold rows that it has still to change. */
 static bool
 only_inserts(const PlannedStmt *statement)
 {
-	int tables = 0;
-	const ListCell *cell;
-
-	if (statement == NULL)
-		return true;
-	foreach(cell, statement->rtable)
-		tables += lfirst_node(RangeTblEntry, cell)->rtekind == RTE_RELATION &&
-				  lfirst_node(RangeTblEntry, cell)->relkind != RELKIND_VIEW;
-	return statement->commandType == CMD_INSERT && tables == 1;
+	return statement == NULL ||
+		   (statement->commandType == CMD_INSERT && !statement->hasModifyingCTE &&
+			statement->rowMarks == NIL && IsA(statement->planTree, ModifyTable) &&
+			castNode(ModifyTable, statement->planTree)->onConflictAction != ONCONFLICT_UPDATE);
 }
 
 bool

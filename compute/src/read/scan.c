@@ -145,8 +145,9 @@ prepare_computed_fields(KlusterScan *scan, const List *targets)
 						   : NULL;
 
 		if (target != NULL && !IsA(target, Var) &&
-			(scan->codecs[i]->mapped.form == KLUSTER_DECIMAL || scan->kinds[i] == KLUSTER_NUMERICS_STATE))
-			scan->codecs[i]->nan_digits = kluster_nan_digits_of(NULL, target);
+			(scan->codecs[i]->mapped.form == KLUSTER_DECIMAL ||
+			 scan->codecs[i]->mapped.form == KLUSTER_FLOAT || scan->kinds[i] == KLUSTER_NUMERICS_STATE))
+			kluster_expect_sentinels(scan->codecs[i], target);
 	}
 }
 

@@ -114,7 +114,6 @@ numeric_of(const Parts *parts)
 Datum
 kluster_read_decimal(const char *text, int32 typmod)
 {
-	const char *infinity;
 	Parts parts;
 	Datum value;
 
@@ -123,10 +122,6 @@ kluster_read_decimal(const char *text, int32 typmod)
 		value = numeric_of(&parts);
 		return fits(&parts, typmod) ? value : DirectFunctionCall2(numeric, value, Int32GetDatum(typmod));
 	}
-	/* It can have the zeros of a scale (read/expressions/targets.c). */
-	infinity = strstr(text, "Infinity.");
-	if (infinity != NULL)
-		text = pnstrdup(text, infinity + strlen("Infinity") - text);
 	return DirectFunctionCall3(numeric_in, CStringGetDatum(text), ObjectIdGetDatum(InvalidOid),
 							   Int32GetDatum(typmod));
 }

@@ -857,6 +857,9 @@ kluster_read_value(KlusterCodec *codec, char *text, unsigned long length)
 {
 	const char *at = text;
 
+	if (codec->infinity != NULL &&
+		strncmp(text + (text[0] == '-'), codec->infinity, strlen(codec->infinity)) == 0)
+		return read_text(codec, text[0] == '-' ? "-Infinity" : "Infinity");
 	switch (codec->mapped.form)
 	{
 		case KLUSTER_BOOLEAN:

@@ -18,10 +18,11 @@ typedef struct KlusterCodec
 	FmgrInfo output;
 	FmgrInfo input;
 	Oid io_param;
-	Oid checked_as;	 /* the role that runs the input function; InvalidOid: the current one */
-	int longest;	 /* longer values are written as stand-ins (stand_in.h); 0: none are */
-	int nan_digits;	 /* of the sentinel of a decimal; 0: it has none */
-	bool lacks_room; /* for sentinels */
+	Oid checked_as;		  /* the role that runs the input function; InvalidOid: the current one */
+	int longest;		  /* longer values are written as stand-ins (stand_in.h); 0: none are */
+	int nan_digits;		  /* of the sentinel of a decimal; 0: it has none */
+	const char *infinity; /* the digits that a computed number has instead; NULL: it is finite */
+	bool lacks_room;	  /* for sentinels */
 	/* For arrays only. */
 	struct KlusterCodec *element;
 	int16 element_length;

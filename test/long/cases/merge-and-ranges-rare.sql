@@ -134,3 +134,27 @@ begin; update t set c299 = 'meanwhile' where id = 1
 B: merge into t using (values ('NaN'::float8), (3)) s (x) on t.x = s.x when matched and id = 3 then update set id = 12, f = 'NaN' when matched then update set c300 = c300 || c299
 commit
 B: select id, x, c299, c300, f, n, d, md5(t::text) from t
+
+-- case: merge-locks-in-source-order
+create table t (id int primary key, n int); insert into t select g, g from generate_series(1, 8) g
+B: set enable_hashjoin = off; set enable_mergejoin = off; set enable_seqscan = off
+begin; update t set n = 0 where id = 8
+B: merge into t using (values (8, 1), (7, 1), (6, 1), (5, 1), (4, 1), (3, 1) order by 1 desc) s (id, n) on t.id = s.id when matched then update set n = s.n when not matched then insert values (s.id, s.n)
+update t set n = 0 where id between 3 and 7 -- at once
+commit
+B: table t
+
+-- case: merge-locks-in-source-order-distributed
+create table t (id int primary key, n int); insert into t select g, g from generate_series(1, 8) g
+K: alter table t set (distribute_by = id, partitions = 4)
+B: set enable_hashjoin = off; set enable_mergejoin = off; set enable_seqscan = off
+begin; update t set n = 0 where id = 8
+B: merge into t using (values (8, 1), (7, 1), (6, 1), (5, 1), (4, 1), (3, 1) order by 1 desc) s (id, n) on t.id = s.id when matched then update set n = s.n when not matched then insert values (s.id, s.n)
+update t set n = 0 where id between 3 and 7 -- at once
+commit
+B: table t
+
+-- case: ctid-bound-from-subquery
+create table t (id int primary key, n int); insert into t select g, g from generate_series(1, 8) g
+select count(*) from t where ctid <= (select format('(%s,0)', relpages + 1)::tid from pg_class where oid = 't'::regclass)
+select count(*) from generate_series(0, 3) p join t on t.ctid >= format('(%s,0)', p)::tid and t.ctid < format('(%s,0)', p + 1)::tid

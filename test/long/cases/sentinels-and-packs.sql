@@ -545,3 +545,61 @@ insert into t (id, c999) values (1, 'NaN')
 K: set kluster.small_table_rows = 0
 do $$ begin execute (select 'alter table t ' || string_agg(replace('alter c# drop not null', '#', g::text), ', ' order by g) || '' from generate_series(1, 6) g); end $$
 B: select id, md5(t::text) from t order by id
+
+-- case: added-overlays-exceed-columns
+do $$ begin execute (select 'create table t (id int primary key, ' || string_agg(replace('c# bool', '#', g::text), ', ' order by g) || ')' from generate_series(1, 985) g); end $$
+insert into t (id) values (1), (2)
+K: set kluster.small_table_rows = 0
+do $$ begin execute (select 'alter table t ' || string_agg(replace('add d# text default ''x''', '#', g::text), ', ' order by g) || '' from generate_series(1, 12) g); end $$
+B: select id, md5(t::text) from t order by id
+
+-- case: added-overlays-block-next-column
+do $$ begin execute (select 'create table t (id int primary key, ' || string_agg(replace('c# bool', '#', g::text), ', ' order by g) || ')' from generate_series(1, 985) g); end $$
+insert into t (id) values (1), (2)
+K: set kluster.small_table_rows = 0
+do $$ begin execute (select 'alter table t ' || string_agg(replace('add d# text default ''x''', '#', g::text), ', ' order by g) || '' from generate_series(1, 8) g); end $$
+alter table t add z int
+B: select id, md5(t::text) from t order by id
+
+-- case: dropped-columns-exceed-columns
+do $$ begin execute (select 'create table t (id int primary key, ' || string_agg(replace('c# int', '#', g::text), ', ' order by g) || ')' from generate_series(1, 999) g); end $$
+insert into t (id) values (1), (2)
+do $$ begin execute (select 'alter table t ' || string_agg(replace('drop c#, add d# int', '#', g::text), ', ' order by g) || '' from generate_series(1, 20) g); end $$
+B: select id, md5(t::text) from t order by id
+
+-- case: dropped-columns-and-widened-rest
+do $$ begin execute (select 'create table t (id int primary key, ' || string_agg(replace('c# varchar(50)', '#', g::text), ', ' order by g) || ')' from generate_series(1, 35) g); end $$
+insert into t select * from jsonb_populate_record(null::t, (select jsonb_object_agg('c' || g, repeat(chr(128512), 50)) || '{"id": 1}' from generate_series(1, 35) g))
+begin
+do $$ begin execute (select 'alter table t ' || string_agg(replace('drop c#', '#', g::text), ', ' order by g) || '' from generate_series(1, 10) g); end $$
+do $$ begin execute (select 'alter table t ' || string_agg(replace('add d# varchar(50) unique', '#', g::text), ', ' order by g) || '' from generate_series(1, 10) g); end $$
+do $$ begin execute (select 'update t set ' || string_agg(replace('d# = c35', '#', g::text), ', ' order by g) || '' from generate_series(1, 10) g); end $$
+commit
+B: select id, md5(t::text) from t order by id
+
+-- case: dropped-columns-and-new-text-keys
+do $$ begin execute (select 'create table t (id int primary key, ' || string_agg(replace('c# varchar(1000)', '#', g::text), ', ' order by g) || ')' from generate_series(1, 12) g); end $$
+insert into t (id) values (1), (2)
+do $$ begin execute (select 'alter table t ' || string_agg(replace('drop c#, add d# varchar(700) unique', '#', g::text), ', ' order by g) || '' from generate_series(1, 8) g); end $$
+B: select id, md5(t::text) from t order by id
+
+-- case: many-short-foreign-keys
+K: set kluster.default_shard = 1
+create table p (id varchar(50) primary key); insert into p values ('a')
+do $$ begin execute (select 'create table t (id int primary key, ' || string_agg(replace('c# varchar(50) references p', '#', g::text), ', ' order by g) || ')' from generate_series(1, 40) g); end $$
+insert into t select * from jsonb_populate_record(null::t, (select jsonb_object_agg('c' || g, 'a'::text) || '{"id": 1}' from generate_series(1, 40) g))
+B: select id, md5(t::text) from t order by id
+
+-- case: guards-of-special-values
+create table m (id int primary key, k int, a numeric(12,2), d date, f float8); insert into m select g, g % 5, g, date '2020-01-01' + g, g from generate_series(1, 300) g; insert into m values (-1, 7, 'NaN', 'infinity', 'NaN'), (-2, 7, null, '-infinity', 'Infinity'), (-3, 8, 'NaN', null, '-Infinity'); analyze m
+select count(*) from m where isfinite(d) and d - date '2020-01-01' > 5
+select sum(d - date '2020-01-01') filter (where k < 7), sum(nullif(a, 'NaN')::int), avg(nullif(a, 'NaN')) from m
+create index on m (d); create index on m (a); set enable_seqscan = off
+select count(*) from m where k < 7 and d > '2020-10-20' and d - date '2020-01-01' > 5
+select count(*) from m where k < 7 and a > 290 and a::int % 2 = 0
+select id from m where k < 7 order by d - date '2020-01-01' limit 2
+create index on m (k)
+select count(*) from m where id > 0 and f < 1000 and k > 4 and 14 / (k - 7) in (1, 2)
+select count(*) from m where f < 0 and k > 4 and 14 / (k - 7) > 1
+select extract(year from d), date_part('year', d), extract(epoch from d::timestamp), count(*) from m where id < 3 group by 1, 2, 3
+select min(extract(year from d)), max(date_part('year', d)), max(extract(year from d) * 1.5) from m

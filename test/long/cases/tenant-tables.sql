@@ -161,3 +161,19 @@ create table c (id int primary key)
 create function f() returns trigger language plpgsql as $$ begin if new.id = 2 then perform from c; alter table c rename to c_old; create table c (id int primary key); end if; return new; end $$; create trigger t before insert on c for each row execute function f()
 K: do $$ begin execute 'insert into c values (1), (2), (3)'; raise 'accepted'; exception when sqlstate '55006' then null; end $$
 B: table c
+
+-- case: tenant-before-with-lookup-in-values
+create table t (id int primary key, n int)
+create table plan (id int primary key); insert into plan values (1)
+create function f() returns trigger language plpgsql as $$ begin execute format('create table d%s (id int primary key, v text)', new.id); execute format('insert into d%s values (1, ''x'')', new.id); execute format('create index on d%s (lower(v))', new.id); return new; end $$; create trigger f before insert on t for each row execute function f()
+insert into t values (1, (select min(id) from plan))
+K: do $$ begin insert into t values (2, 2) on conflict (id) do update set n = excluded.n; raise 'accepted'; exception when sqlstate '55006' then null; end $$
+create temp table tmp as select 3 id; insert into t select id from tmp
+B: select relname from pg_class where relname ~ '^d[0-9]+$'
+insert into t select id + 10, id from t
+insert into plan select generate_series(2, 3000)
+begin; insert into t select id + 100, id from plan where md5(id::text) < '003'; rollback
+insert into t select id + 100, 1 / (id - 3) from plan where id < 4 order by id
+insert into t select id + 100, id from plan where md5(id::text) < '003'
+B: table t
+B: select relname from pg_class where relname ~ '^d[0-9]+$'

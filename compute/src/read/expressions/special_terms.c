@@ -145,24 +145,33 @@ has_type(const Expr *expression, Oid type)
 	return own == type || (own >= FirstGenbkiObjectId && getBaseType(own) == type);
 }
 
-int
-kluster_nan_digits_of(const KlusterScope *scope, Expr *expression)
+static KlusterTerm
+term_of(const KlusterScope *scope, Expr *expression)
 {
-	KlusterScope all = {0};
 	KlusterTerm term = {0};
 
-	if (!IsA(expression, Aggref) && !has_type(expression, NUMERICOID))
-		return 0;
-	if (scope == NULL)
-	{
-		all.own = pull_varnos(NULL, (Node *) expression);
-		scope = &all;
-	}
 	if (IsA(expression, Aggref))
 		(void) kluster_aggregate_term(scope, (Aggref *) expression, &term);
 	else
 		(void) kluster_term(scope, expression, &term);
-	return term.nan_digits;
+	return term;
+}
+
+int
+kluster_nan_digits_of(const KlusterScope *scope, Expr *expression)
+{
+	return IsA(expression, Aggref) || has_type(expression, NUMERICOID) ? term_of(scope, expression).nan_digits
+																	   : 0;
+}
+
+void
+kluster_expect_sentinels(KlusterCodec *codec, Expr *target)
+{
+	KlusterScope all = {.own = pull_varnos(NULL, (Node *) target)};
+	KlusterTerm term = term_of(&all, target);
+
+	codec->nan_digits = term.nan_digits;
+	codec->infinity = term.may_be_infinite ? KLUSTER_INFINITE_NUMBER : NULL;
 }
 
 void

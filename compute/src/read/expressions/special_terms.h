@@ -11,6 +11,7 @@
 
 #include "read/deparse.h"
 #include "read/expressions/term.h"
+#include "types/value.h"
 
 /* Completes an operation that gives NaN for NaN. `right`: NULL if there is one operand. False if MySQL has no room for it. */
 extern bool kluster_pass_on_nan(KlusterTerm *term, const KlusterTerm *left, const KlusterTerm *right);
@@ -24,8 +25,11 @@ extern bool kluster_make_room_for_nan(KlusterTerm *term);
 /* Can the shard compare these numbers? `is_order`: not only for equality. */
 extern bool kluster_compares_special(const KlusterTerm *left, const KlusterTerm *right, bool is_order);
 
-/* The digits of the sentinel in the results of any expression that ships; 0: it has none. `scope`: NULL for all its columns. */
+/* The digits of the sentinel in the results of any expression that ships; 0: it has none. */
 extern int kluster_nan_digits_of(const KlusterScope *scope, Expr *expression);
+
+/* Prepares the codec for a number that the shard computes. */
+extern void kluster_expect_sentinels(KlusterCodec *codec, Expr *target);
 
 /* Writes an expression, or a list of values, with NaN as the sentinel of so many digits; 0: as it is. */
 extern void kluster_deparse_with_nan(KlusterDeparse *deparse, Expr *expression, int digits);

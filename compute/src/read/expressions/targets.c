@@ -108,11 +108,7 @@ deparse_value(KlusterDeparse *deparse, Expr *target)
 	KlusterTerm term;
 
 	term_of(deparse, target, &term);
-	kluster_deparse_term(deparse,
-						 term.may_be_infinite && !kluster_is_moment(term.form)
-							 ? "REPLACE($1, '" KLUSTER_INFINITE_NUMBER "', 'Infinity')"
-							 : with_scale(&term, "$1", "#1"),
-						 list_make1(target));
+	kluster_deparse_term(deparse, with_scale(&term, "$1", "#1"), list_make1(target));
 }
 
 static bool

@@ -40,6 +40,14 @@ varies(Node *node, void *context)
 }
 
 static bool
+has_ctid(Node *node, void *context)
+{
+	if (node != NULL && IsA(node, Var))
+		return castNode(Var, node)->vartype == TIDOID;
+	return expression_tree_walker(node, has_ctid, NULL);
+}
+
+static bool
 read_bound(Node *condition, Bound *bound)
 {
 	Oid operator= IsA(condition, OpExpr) ? castNode(OpExpr, condition)->opno : InvalidOid;
@@ -57,7 +65,7 @@ read_bound(Node *condition, Bound *bound)
 			bound->is_upper == (operator== TIDLessEqOperator || operator== TIDGreaterEqOperator);
 		if (IsA(column, Var) && column->varattno == SelfItemPointerAttributeNumber &&
 			column->varlevelsup == 0)
-			return !varies(bound->value, NULL) && !contain_volatile_functions(bound->value);
+			return !has_ctid(bound->value, NULL) && !contain_volatile_functions(bound->value);
 	}
 	return false;
 }
@@ -243,7 +251,8 @@ kluster_row_number_bounds(PlannerInfo *root, RelOptInfo *rel, const List *condit
 		Expr *limit;
 		Bound bound;
 
-		if (!read_bound(lfirst(cell), &bound) || lfirst_node(Var, bound.column)->varno != rel->relid)
+		if (!read_bound(lfirst(cell), &bound) || varies(bound.value, NULL) ||
+			lfirst_node(Var, bound.column)->varno != rel->relid)
 			continue;
 		column = (Expr *) makeVar(rel->relid, SelfItemPointerAttributeNumber, INT8OID, -1, InvalidOid, 0);
 		limit = with_number(F_INT8MUL, with_number(F_INT8PL, page_of(bound.value), bound.is_upper),

@@ -149,6 +149,22 @@ needs_its_row(PlannerInfo *root, RelOptInfo *rel)
 		   !kluster_plans_cursor && !assigns_key(root, rel) && !kluster_has_waiting_subquery(root);
 }
 
+/* A MERGE can ask for an order only in its source. */
+static bool
+is_sorted(const Query *query)
+{
+	const ListCell *cell;
+
+	foreach(cell, query->commandType == CMD_MERGE ? query->rtable : NIL)
+	{
+		const Query *source = lfirst_node(RangeTblEntry, cell)->subquery;
+
+		if (source != NULL && source->sortClause != NIL)
+			return true;
+	}
+	return query->sortClause != NIL;
+}
+
 static int
 flags_of(PlannerInfo *root, const KlusterSelect *select, const KlusterRoute *route, const List *local)
 {
@@ -159,7 +175,7 @@ flags_of(PlannerInfo *root, const KlusterSelect *select, const KlusterRoute *rou
 		flags |= KLUSTER_LOCKS_IN_TURN;
 	if (kluster_plans_cursor)
 		flags |= KLUSTER_LOCKS_FOR_CURSOR;
-	if (root->parse->sortClause != NIL)
+	if (is_sorted(root->parse))
 		flags |= KLUSTER_LOCKS_IN_ORDER;
 	if (list_length(root->parse->rowMarks) > 1)
 		flags |= KLUSTER_LOCKS_WITH_OTHERS;
