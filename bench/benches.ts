@@ -21,6 +21,7 @@ export const benches: Readonly<Record<string, Bench>> = {
   'foreign-keys': async (options) => (await import('./foreign-keys.ts')).benchForeignKeys(options),
   idle: async (options) => (await import('./idle.ts')).benchIdle(options),
   import: async (options) => (await import('./import.ts')).benchImport(options),
+  layouts: async (options) => (await import('./layouts.ts')).benchLayouts(options),
   machine: async (options) => (await import('./machine.ts')).benchMachine(options),
   maintenance: async (options) => (await import('./maintenance.ts')).benchMaintenance(options),
   metadata: async (options) => (await import('./metadata.ts')).benchMetadata(options),

@@ -161,6 +161,12 @@ describe('npm run bench', { timeout: longestBenchMs }, () => {
     });
   });
 
+  it('layouts: compares columns with plain ones', async () => {
+    expect(await benchFigures('layouts')).toMatchObject({
+      figures: { 'sum of products': positive, 'search a packed column': positive },
+    });
+  });
+
   it('schema: builds indexes and creates tables beside PostgreSQL', async () => {
     expect(await benchFigures('schema')).toMatchObject({
       figures: {
