@@ -19,7 +19,7 @@ const suites = [django, sqlalchemy];
  *
  * `npm run compat -- --suite mappers [<mapper>…]`: small applications with TypeORM, Sequelize and Drizzle.
  *
- * `npm run compat -- --suite applications [graphile-worker|pg-boss|miniflux|synapse|flyway|mlflow|dlt|pandas|duckdb|activerecord|django|django-parallel]`: these over two compute nodes.
+ * `npm run compat -- --suite applications [<application>…]`: those of `applications/run.ts`, over two compute nodes.
  *
  * `npm run compat -- --suite django|sqlalchemy [--details <directory>] [<part>…]`: fails when a test fails only on the
  * compute node, for a reason that `suites/differences.ts` does not have.

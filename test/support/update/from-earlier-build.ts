@@ -145,7 +145,7 @@ export function testUpdateFrom({ commit, extension, hostaddr }: EarlierVersion):
       { extversion: extension },
     ]);
     await first.load();
-    await first.rows('CREATE TABLE ticket (id serial PRIMARY KEY)');
+    await first.rows('CREATE TABLE ticket (id serial PRIMARY KEY, weight float8)');
     await first.rows("SELECT lo_from_bytea(7001, 'first')");
     await second.rows("SELECT lo_from_bytea(7002, 'second')");
     const storage = ['--name', 'local', '--stype', 'LOCAL', '--path', join(home, '..', 'backups')];
@@ -169,9 +169,14 @@ export function testUpdateFrom({ commit, extension, hostaddr }: EarlierVersion):
     }
     for (const session of [first, second, first, second])
       await session.rows('INSERT INTO ticket SELECT FROM generate_series(1, 150)');
+    const special = "UPDATE ticket SET weight = 'NaN' WHERE id = (SELECT min(id) FROM ticket)";
+    // The other node would read the sentinel as a number.
+    await first.rows(special, '22003');
     second = await restartNode(2, second);
     await expect.poll(doctorsReport, patiently).not.toMatch(renewing);
     await expectRenewed(await connect('1', 1));
+    await first.rows(special);
+    await second.expectRows('SELECT max(weight)::text FROM ticket', [{ max: 'NaN' }]);
     for (const session of [first, second]) await session.stopWriting();
     for (const session of [first, second]) await expectUsable(session, written());
     expect(await doctorsReport()).not.toContain('index');
