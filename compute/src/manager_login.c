@@ -23,8 +23,9 @@
 
 #include "manager_login.h"
 
-/* The beginning of application_name. */
+/* How application_name begins, and that of logical backups. */
 #define OWN_NAME "kluster"
+#define OWN_DUMP "pg_dump of kluster"
 
 static bool has_changed_cache = false;
 
@@ -32,7 +33,8 @@ bool
 kluster_is_manager(const Port *port)
 {
 	return port->application_name != NULL &&
-		   strncmp(port->application_name, OWN_NAME, strlen(OWN_NAME)) == 0 &&
+		   (strncmp(port->application_name, OWN_NAME, strlen(OWN_NAME)) == 0 ||
+			strcmp(port->application_name, OWN_DUMP) == 0) &&
 		   superuser_arg(get_role_oid(port->user_name, true));
 }
 

@@ -236,14 +236,40 @@ buffer_hint(const KlusterSelect *select)
 	return sorts_by_long_value(select) ? "SET_VAR(sort_buffer_size = 32M) " : "";
 }
 
-static const char *
-select_keyword(const KlusterSelect *select)
+/* MySQL would check a condition in an index, and so before the others, which may be there to keep it from failing. */
+static void
+append_pushdown_hints(StringInfo hints, const KlusterDeparse *deparse, const KlusterSelect *select)
 {
-	const char *buffer = buffer_hint(select);
+	Relids tables = NULL;
+	const ListCell *cell;
 
+	foreach(cell, list_length(select->where) > 1 ? select->where : NIL)
+	{
+		Expr *condition =
+			IsA(lfirst(cell), RestrictInfo) ? lfirst_node(RestrictInfo, cell)->clause : lfirst(cell);
+
+		if (kluster_may_fail(deparse->own, condition))
+			tables = bms_join(tables, pull_varnos(deparse->root, (Node *) condition));
+	}
+	tables = bms_int_members(tables, kluster_rel(select->from)->own);
+	for (int table = -1; (table = bms_next_member(tables, table)) >= 0;)
+	{
+		appendStringInfoString(hints, "NO_ICP(");
+		kluster_append_alias(hints, table);
+		appendStringInfoString(hints, ") ");
+	}
+}
+
+static const char *
+select_keyword(const KlusterDeparse *deparse, const KlusterSelect *select)
+{
+	StringInfo hints = makeStringInfo();
+
+	appendStringInfoString(hints, buffer_hint(select));
+	append_pushdown_hints(hints, deparse, select);
 	if (select->hint != NULL)
-		return psprintf("SELECT /*+ %s%s */ ", buffer, select->hint);
-	return buffer[0] == '\0' ? "SELECT " : psprintf("SELECT /*+ %s*/ ", buffer);
+		appendStringInfo(hints, "%s ", select->hint);
+	return hints->len == 0 ? "SELECT " : psprintf("SELECT /*+ %s*/ ", hints->data);
 }
 
 void
@@ -254,7 +280,7 @@ kluster_deparse_select(KlusterDeparse *deparse, const KlusterSelect *select)
 
 	deparse->select = select;
 	deparse->groups = select->groups;
-	appendStringInfoString(sql, select_keyword(select));
+	appendStringInfoString(sql, select_keyword(deparse, select));
 	if (kluster_groups_by_sorting(deparse, select))
 		appendStringInfoString(sql, "SQL_BIG_RESULT ");
 	kluster_deparse_targets(deparse, select->targets);

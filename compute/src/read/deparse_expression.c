@@ -471,6 +471,54 @@ kluster_deparse_expression(KlusterDeparse *deparse, Expr *expression)
 	}
 }
 
+static bool
+has_risk(const KlusterDeparse *deparse, Expr *condition)
+{
+	return deparse->root != NULL && (deparse->root->glob->subplans != NIL || !kluster_is_plain(condition)) &&
+		   kluster_risk_in(deparse->root, deparse->own, (Node *) condition) != KLUSTER_NO_RISK;
+}
+
+/* MySQL chooses the order of conditions, so an error that waits could give away the values of rows that a policy hides. */
+static void
+deparse_condition(KlusterDeparse *deparse, Expr *condition)
+{
+	deparse->out->fails_at_once =
+		has_risk(deparse, condition) && (deparse->root->qual_security_level > 0 ||
+										 kluster_is_index_search(deparse->root, deparse->own, condition));
+	kluster_deparse_expression(deparse, condition);
+	deparse->out->fails_at_once = false;
+}
+
+void
+kluster_deparse_conditions(KlusterDeparse *deparse, const char *prefix, List *conditions)
+{
+	List *safe = NIL;
+	List *risky = NIL;
+	List *failing = NIL;
+	ListCell *cell;
+
+	/* MySQL checks them in this order, and the others may be there to keep rows from those that can fail. */
+	foreach(cell, conditions)
+	{
+		Expr *condition = lfirst(cell);
+
+		if (IsA(condition, RestrictInfo))
+			condition = ((RestrictInfo *) condition)->clause;
+		if (!OidIsValid(deparse->table) && kluster_may_fail(deparse->own, condition))
+			failing = lappend(failing, condition);
+		else if (!kluster_is_plain(condition) && has_risk(deparse, condition))
+			risky = lappend(risky, condition);
+		else
+			safe = lappend(safe, condition);
+	}
+	safe = list_concat(list_concat(safe, risky), kluster_cheapest_first(deparse->root, failing));
+	foreach(cell, safe)
+	{
+		appendStringInfoString(sql_of(deparse), foreach_current_index(cell) == 0 ? prefix : " AND ");
+		deparse_condition(deparse, lfirst(cell));
+	}
+}
+
 char *
 kluster_deparse_definition(Oid relid, List *conditions)
 {

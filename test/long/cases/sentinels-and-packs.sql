@@ -603,3 +603,37 @@ select count(*) from m where id > 0 and f < 1000 and k > 4 and 14 / (k - 7) in (
 select count(*) from m where f < 0 and k > 4 and 14 / (k - 7) > 1
 select extract(year from d), date_part('year', d), extract(epoch from d::timestamp), count(*) from m where id < 3 group by 1, 2, 3
 select min(extract(year from d)), max(date_part('year', d)), max(extract(year from d) * 1.5) from m
+
+-- case: guard-by-equality
+create table m (id int primary key, k int, g int, ok bool, s text); insert into m select i, i % 5, 1, true, 'a' from generate_series(1, 600) i; insert into m values (-1, 7, 9, false, 'z'), (-2, 8, 1, true, 'a'); create index on m (k); analyze m; set enable_seqscan = off
+select id, s from m where g = 1 and k > 4 and 14 / (k - 7) > 1
+select id, s from m where ok and k > 4 and 14 / (k - 7) > 1
+select id, s from m where s = 'a' and k > 4 and 14 / (k - 7) > 1
+
+-- case: guard-before-or
+create table m (id int primary key, k int, g int, ok bool, s text); insert into m select i, i % 5, 1, true, 'a' from generate_series(1, 600) i; insert into m values (-1, 7, 9, false, 'z'), (-2, 8, 1, true, 'a'); create index on m (k); analyze m; set enable_seqscan = off
+select id, s from m where g < 5 and k > 4 and (14 / (k - 7) > 1 or k = 99)
+select id, s from m where g < 5 and k > 4 and 14 / (k - 7) not between 1 and 3
+
+-- case: guard-in-changes
+create table m (id int primary key, k int, g int, ok bool, s text); insert into m select i, i % 5, 1, true, 'a' from generate_series(1, 600) i; insert into m values (-1, 7, 9, false, 'z'), (-2, 8, 1, true, 'a'); create index on m (k); analyze m; set enable_seqscan = off
+update m set s = s where g < 5 and k > 4 and 14 / (k - 7) > 1
+select id, s from m where g = 1 and k > 4 and 14 / (k - 7) > 1 for update
+delete from m where g = 1 and k > 4 and 14 / (k - 7) > 1 returning id
+begin isolation level repeatable read; update m set s = 'b' where g < 5 and k > 4 and 14 / (k - 7) > 1; delete from m where g < 5 and k > 4 and 14 / (k - 7) > 1; commit
+
+-- case: overlays-beside-dropped-columns
+do $$ begin execute (select 'create table t (id int primary key, ' || string_agg(replace('c# bool', '#', g::text), ', ' order by g) || ')' from generate_series(1, 990) g); end $$
+insert into t (id) values (1), (2)
+K: set kluster.small_table_rows = 0
+begin
+do $$ begin execute (select 'alter table t ' || string_agg(replace('drop c#', '#', g::text), ', ' order by g) || '' from generate_series(1, 20) g); end $$
+do $$ begin execute (select 'alter table t ' || string_agg(replace('add d# text default ''x''', '#', g::text), ', ' order by g) || '' from generate_series(1, 9) g); end $$
+commit
+B: select id, md5(t::text) from t order by id
+
+-- case: widened-beside-dropped-columns
+do $$ begin execute (select 'create table t (id int primary key, ' || string_agg(replace('c# varchar(1000), d# varchar(100)', '#', g::text), ', ' order by g) || ')' from generate_series(1, 11) g); end $$
+insert into t (id) values (1), (2)
+do $$ begin execute (select 'alter table t ' || string_agg(replace('drop c#, alter d# type varchar(1000)', '#', g::text), ', ' order by g) || '' from generate_series(1, 11) g); end $$
+B: select id, md5(t::text) from t order by id

@@ -1,6 +1,8 @@
 import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { scratchDirectory } from '../../support/scratch.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 
 const texts = Array.from({ length: 300 }, (_, at) => `c${String(at)} text DEFAULT 'text ${String(at)}'`);
@@ -32,6 +34,12 @@ test('closed templates get new shards and compute nodes, move, and are copied on
   );
   await run('template1', 'CREATE TABLE public.common (id int PRIMARY KEY); INSERT INTO common VALUES (7)');
   await run('postgres', 'ALTER DATABASE mould IS_TEMPLATE true ALLOW_CONNECTIONS false');
+  await ground.done('create_backup_storage', {
+    name: 'local',
+    stype: 'LOCAL',
+    path: join(await scratchDirectory(), 'backups'),
+  });
+  await job('logical_backup', { db_table: 'mould.public.frame' });
   await job('add_shards', { shards: '1', nodes: '3' });
   const [first, second] = (await ground.probe.cluster(id)).shards;
   await job('expand_cluster', {

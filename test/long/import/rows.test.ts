@@ -264,7 +264,9 @@ describe('the rows of an import', () => {
     const operation = rows.start();
     await operation.catchUp();
     await rows.onSource(change);
-    expect(await operation.failure).toMatchObject({ kind, message: expect.stringMatching(message) });
+    const failure = await operation.failure;
+    expect(failure).toMatchObject({ kind });
+    expect(withValues(errorText(failure), userValuesOf(failure))).toMatch(message);
   });
 
   test('flow whatever wal_sender_timeout the source has', async () => {

@@ -10,6 +10,7 @@
 #include "base/ddl_settings.h"
 #include "base/quote.h"
 #include "definitions/log/ddl_decision.h"
+#include "definitions/tables/ddl_layout.h"
 #include "definitions/tables/ddl_track.h"
 #include "definitions/tables/table_size.h"
 #include "definitions/tables/ddl_layer.h"
@@ -92,7 +93,7 @@ has_room_for_layers(const KlusterTableShape *after)
 		layered.columns[i].has_layer |=
 			from != NULL ? kluster_rewrites_column(from, to) : kluster_rewrites_for_column(to);
 	}
-	size = kluster_row_size(&layered);
+	size = kluster_size_until_commit(before, &layered);
 	pfree(layered.columns);
 	return size.columns <= KLUSTER_ROW_COLUMNS && size.in_row <= KLUSTER_ROW_BYTES &&
 		   size.in_page + size.at_worst <= KLUSTER_PAGE_BYTES;

@@ -147,7 +147,7 @@ typedef struct Retired
 	KlusterRowSize size;
 } Retired;
 
-/* Of this transaction. A rollback to a savepoint leaves too many, which only makes rows narrower. */
+/* Of this transaction. A rewrite or a rollback to a savepoint leaves too many, which costs narrower rows or another rewrite. */
 static List *retired = NIL;
 static TransactionId retired_by = InvalidTransactionId;
 
@@ -314,16 +314,25 @@ fits(KlusterRowSize size)
 	return size.columns <= MOST_COLUMNS && !exceeds(size, KLUSTER_ROW_BYTES, KLUSTER_PAGE_BYTES);
 }
 
-/* Do new columns need the room that layers and dropped columns take? */
+KlusterRowSize
+kluster_size_until_commit(const KlusterTableShape *before, const KlusterTableShape *after)
+{
+	return size_until_commit(&(Review){before, unconstify(KlusterTableShape *, after)});
+}
+
+/* Do new or wider columns need the room that layers and dropped columns take? */
 static bool
 needs_their_room(const KlusterTableShape *before, const KlusterTableShape *after)
 {
-	Review review = {before, unconstify(KlusterTableShape *, after)};
-	bool adds = kluster_other_index_columns(after->index_columns, before->index_columns) != NIL;
+	bool grows = kluster_other_index_columns(after->index_columns, before->index_columns) != NIL;
 
 	for (int i = 0; i < after->column_count; i++)
-		adds |= former(&review, &after->columns[i]) == NULL;
-	return adds && !fits(size_until_commit(&review)) && fits(size_after_rewrite(after));
+	{
+		const KlusterColumnShape *from = kluster_shape_column(before, after->columns[i].number);
+
+		grows |= from == NULL || strcmp(from->type, after->columns[i].type) != 0;
+	}
+	return grows && !fits(kluster_size_until_commit(before, after)) && fits(size_after_rewrite(after));
 }
 
 bool

@@ -9,6 +9,7 @@
 
 #include "postgres.h"
 
+#include "table/layout/row_size.h"
 #include "table/table_shape.h"
 
 /*
@@ -16,6 +17,10 @@
  * be repeated.
  */
 extern KlusterTableShape *kluster_review_layout(Oid relid);
+
+/* With the columns that this transaction has dropped. `before`: NULL for a new table. */
+extern KlusterRowSize
+kluster_size_until_commit(const KlusterTableShape *before, const KlusterTableShape *after);
 
 /* Must the rows be stored again for the layouts of `after`? */
 extern bool kluster_changes_layout(const KlusterTableShape *before, const KlusterTableShape *after);

@@ -43,7 +43,7 @@ static bool
 has_ctid(Node *node, void *context)
 {
 	if (node != NULL && IsA(node, Var))
-		return castNode(Var, node)->vartype == TIDOID;
+		return castNode(Var, node)->varattno == SelfItemPointerAttributeNumber;
 	return expression_tree_walker(node, has_ctid, NULL);
 }
 

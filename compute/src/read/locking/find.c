@@ -4,6 +4,7 @@
 #include "utils/lsyscache.h"
 
 #include "read/locking/locker.h"
+#include "read/locking/row_list.h"
 #include "read/locking/stamps.h"
 #include "read/row_digest.h"
 #include "remote/connection.h"
@@ -74,8 +75,11 @@ kluster_prepare_finder(KlusterRowLocker *locker, const KlusterRowSearch *search)
 	KlusterConnection *connection = search->shares_snapshot ? kluster_connection_in_snapshot(locker->shard)
 															: kluster_connection(locker->shard, KLUSTER_READ);
 	KlusterConnection *aside = search->shares_snapshot ? kluster_snapshot_aside(locker->shard) : NULL;
+	/* Keeps the order of the conditions, as in read/deparse.c. */
+	const char *hint =
+		kluster_has_arithmetic(search->condition) ? psprintf("/*+ NO_ICP(%s) */ ", locker->alias) : "";
 	const char *sql =
-		psprintf("SELECT %s, %s%s%s FROM %s AS %s WHERE (%s)", kluster_identity_fields(locker),
+		psprintf("SELECT %s%s, %s%s%s FROM %s AS %s WHERE (%s)", hint, kluster_identity_fields(locker),
 				 search->keeps_keys == NULL ? "1" : search->keeps_keys, locker->fields == NULL ? "" : ", ",
 				 locker->fields == NULL ? "" : locker->fields, locker->name, locker->alias,
 				 search->condition);

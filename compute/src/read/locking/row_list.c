@@ -37,9 +37,8 @@ has_outside(const char *text, const char *word)
 	return *kluster_find_outside(text, word) != '\0';
 }
 
-/* Arithmetic can fail for the rows that the transaction has repaired before the read, or stores after it. */
-static bool
-may_fail(const char *text)
+bool
+kluster_has_arithmetic(const char *text)
 {
 	for (const char *at = text; *at != '\0';
 		 at = *at == '\'' || *at == '`' ? kluster_skip_quoted(at) : at + 1)
@@ -56,9 +55,10 @@ rows_of(const KlusterRead *read, Oid relid, bool *is_exact)
 	char *from = pstrdup(kluster_find_outside(read->sql, " FROM `"));
 
 	*is_exact = false;
+	/* Arithmetic can fail for the rows that the transaction has repaired before the read, or stores after it. */
 	if (list_length(read->joined) > 1 || *from == '\0' || has_outside(from, " JOIN ") ||
 		has_outside(from, " STRAIGHT_JOIN ") || has_outside(from, " UNION ") ||
-		strstr(read->sql, "(SELECT ") != NULL || may_fail(from))
+		strstr(read->sql, "(SELECT ") != NULL || kluster_has_arithmetic(from))
 		return kluster_rows_of(relid, "TRUE");
 	*is_exact = !has_outside(from, " LIMIT ") && strstr(read->sql, "MAX(") == NULL &&
 				strstr(read->sql, "MIN(") == NULL;

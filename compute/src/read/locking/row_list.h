@@ -12,4 +12,7 @@ extern KlusterRowList *kluster_list_rows(const KlusterRead *read, Oid relid);
 /* Has no other transaction committed a change of the rows, or added one? It waits for nobody. */
 extern bool kluster_is_list_current(const KlusterRowList *list);
 
+/* Does this text for MySQL compute something that can fail? */
+extern bool kluster_has_arithmetic(const char *text);
+
 #endif

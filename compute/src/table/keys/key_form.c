@@ -30,6 +30,9 @@
 /* A row of MySQL has 65,535 bytes for all but its long columns. The rest is left for later columns. */
 #define ROW_BYTES 48000
 
+/* The same for the part of a row that must fit into its page. */
+#define PAGE_BYTES 7000
+
 /* False for an expression. */
 static bool
 type_of_part(Relation index, int position, KlusterType *mapped)
@@ -196,7 +199,7 @@ keys_leave_room(const KlusterTableShape *shape)
 		in_page += kluster_column_size(&plain).in_page;
 		in_row += kluster_column_size(&plain).in_row;
 	}
-	return in_page <= KLUSTER_PAGE_BYTES * 3 / 4 && in_row <= KLUSTER_ROW_BYTES * 3 / 4;
+	return in_page <= PAGE_BYTES && in_row <= ROW_BYTES;
 }
 
 static bool

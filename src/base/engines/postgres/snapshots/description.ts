@@ -75,7 +75,8 @@ const catalogs: Readonly<Record<string, Catalog>> = {
              ARRAY(SELECT one FROM unnest(reloptions) AS one WHERE one !~ '^shard=' ORDER BY 1)`,
     rights: ['relacl', `(CASE relkind WHEN 'S' THEN 's' ELSE 'r' END)::"char"`, 'relowner'],
   },
-  pg_attrdef: { detail: 'pg_get_expr(adbin, adrelid)' },
+  // With its table, each default takes time in the square of the number of columns.
+  pg_attrdef: { detail: "pg_get_expr(adbin, CASE WHEN adbin::text LIKE '%{VAR %' THEN adrelid ELSE 0 END)" },
   pg_constraint: {
     where: "contype <> 'n'",
     common: `contype, condeferrable, condeferred, convalidated, conparentid <> 0, CASE WHEN contype = 'f' THEN conindid::regclass END`,
