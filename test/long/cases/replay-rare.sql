@@ -261,3 +261,51 @@ B: select id, m from t
 B: drop table c
 alter table t add a int
 B: select a from middle
+
+-- case: strings-setting-in-capitals
+K: do $r$ begin execute $q$SET STANDARD_CONFORMING_STRINGS = off; create view v as select 'a\nb'::text as x$q$; raise 'accepted'; exception when sqlstate '0A000' then null; end $r$
+
+-- case: strings-setting-materialized-view
+K: do $r$ begin execute $q$set standard_conforming_strings = off; create materialized view m as select 'a\nb'::text as x$q$; raise 'accepted'; exception when sqlstate '0A000' then null; end $r$
+
+-- case: skipped-drop-of-cast
+create type mood as enum ('1')
+create cast (mood as int) with inout
+create temp table mood (id int)
+K: do $r$ begin execute $q$drop cast if exists (mood as int)$q$; raise 'accepted'; exception when sqlstate '0A000' then null; end $r$
+drop table pg_temp.mood
+B: select '1'::mood::int
+
+-- case: statistics-in-temporary-schema-by-path
+create table t (a int primary key, b int)
+set search_path = pg_temp, public
+create statistics st on a, b from t
+reset search_path
+discard temp
+B: select count(*) from pg_statistic_ext
+
+-- case: create-as-with-parameters
+create table t with (fillfactor = 50, autovacuum_enabled = false) as select 1 as id
+select reloptions from pg_class where oid = 't'::regclass
+B: select reloptions from pg_class where oid = 't'::regclass
+K: create table u with (distribute_by = id, partitions = 2, fillfactor = 50) as select 1 as id
+
+-- case: statistics-with-only-temporary-path
+create table t (a int primary key, b int)
+set search_path = pg_temp
+create statistics st on a, b from public.t
+reset search_path
+discard temp
+B: create view later as select 1
+
+-- case: extension-with-only-temporary-path
+set search_path = pg_temp
+K: do $r$ begin execute $q$create extension tsm_system_rows$q$; raise 'accepted'; exception when sqlstate '0A000' then null; end $r$
+reset search_path
+discard temp
+B: create view later as select 1
+
+-- case: temporary-index-depends-on-extension
+create temp table w (a int); create index w_a on w (a)
+alter index w_a depends on extension plpgsql
+B: create view later as select 1

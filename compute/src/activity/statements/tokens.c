@@ -6,9 +6,7 @@
 #include "parser/parser.h"
 
 #include "activity/statements/tokens.h"
-
-/* The values that standard_conforming_strings has had in this session. */
-static bool has_been[2];
+#include "base/string_syntax.h"
 
 static inline bool
 is_digit(char c)
@@ -95,8 +93,7 @@ behind_plain_string(const char *at, const char *end)
 {
 	const char *behind = behind_string(at, end, !standard_conforming_strings);
 
-	return has_been[!standard_conforming_strings] &&
-				   behind != behind_string(at, end, standard_conforming_strings)
+	return kluster_had_other_string_syntax() && behind != behind_string(at, end, standard_conforming_strings)
 			   ? end
 			   : behind;
 }
@@ -178,7 +175,6 @@ kluster_token_at(const char *at, const char *end)
 {
 	KlusterToken token = {.kind = KLUSTER_TOKEN_END, .start = behind_space(at, end)};
 
-	has_been[standard_conforming_strings] = true;
 	token.follows_space = token.start > at;
 	if (token.start < end)
 		token.length = (int) (behind_token(token.start, end, &token.kind) - token.start);
@@ -188,8 +184,7 @@ kluster_token_at(const char *at, const char *end)
 bool
 kluster_may_read_otherwise(const char *text, int location, int length)
 {
-	has_been[standard_conforming_strings] = true;
-	if (!has_been[!standard_conforming_strings] || text == NULL)
+	if (!kluster_had_other_string_syntax() || text == NULL)
 		return false;
 	return (location >= 0 && length > 0 ? memchr(text + location, '\\', length) : strchr(text, '\\')) != NULL;
 }

@@ -17,6 +17,7 @@
 #include "utils/acl.h"
 
 #include "base/compat.h"
+#include "base/string_syntax.h"
 #include "definitions/log/ddl_entry.h"
 #include "definitions/log/ddl_session.h"
 #include "definitions/replay/ddl_temporary.h"
@@ -220,20 +221,27 @@ without_password(Node *statement, char *text, int offset)
 	return kluster_with_password(text, password->location - offset, verifier);
 }
 
-/* PostgreSQL parses a whole request before it runs the first statement, but the entry has the present settings. */
-static void
-check_same_reading(Node *statement, const char *request, const char *text)
+static bool
+reads_the_same(const Node *statement, const char *text)
 {
-	if (strchr(text, '\\') != NULL && !IsA(statement, CreateTableAsStmt) &&
-		strstr(request, "standard_conforming_strings") != NULL &&
-		list_length(raw_parser(text, RAW_PARSE_DEFAULT)) == 1 &&
-		!equal(linitial_node(RawStmt, raw_parser(text, RAW_PARSE_DEFAULT))->stmt, statement))
-		ereport(
-			ERROR,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			 errmsg(
-				 "DDL with a backslash cannot follow a change of standard_conforming_strings in the same request"),
-			 errhint("Send the SET statement alone.")));
+	List *statements;
+
+	/* These are analysed already. The log gets the text only of a materialized view. */
+	if (IsA(statement, CreateTableAsStmt))
+		return ((const CreateTableAsStmt *) statement)->objtype != OBJECT_MATVIEW;
+	statements = raw_parser(text, RAW_PARSE_DEFAULT);
+	return list_length(statements) == 1 && equal(linitial_node(RawStmt, statements)->stmt, statement);
+}
+
+/* The other nodes parse the text with the present settings, and check no rights. So a part of a string must not become SQL there. */
+static void
+check_same_reading(const Node *statement, const char *text)
+{
+	if (kluster_had_other_string_syntax() && strchr(text, '\\') != NULL && !reads_the_same(statement, text))
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("this DDL with a backslash cannot follow a change of standard_conforming_strings"),
+				 errhint("Send the SET statement alone, or give the setting when you connect.")));
 }
 
 KlusterLogEntry
@@ -246,7 +254,7 @@ kluster_read_entry(PlannedStmt *planned, const char *source)
 	const char *start = CleanQuerytext(source, &location, &length);
 	char *text = pnstrdup(start, length);
 
-	check_same_reading(planned->utilityStmt, source, text);
+	check_same_reading(planned->utilityStmt, text);
 	if (relation != NULL)
 	{
 		entry.object_name = relation->relname;

@@ -97,6 +97,42 @@ names_temporary_relation(List *name)
 	return name != NIL && kluster_is_temporary_relation(makeRangeVarFromNameList(name));
 }
 
+static void
+refuse_name(const char *what)
+{
+	ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED), errmsg("this statement cannot use %s", what),
+					errdetail("Other compute nodes do not have the temporary objects of this session."),
+					errhint("Name a permanent schema, or drop the temporary object.")));
+}
+
+/* Elsewhere the name could mean another type, and so the object of another role. */
+static void
+check_type_names(const List *names)
+{
+	const ListCell *cell;
+
+	foreach(cell, OidIsValid(own_schema()) ? names : NIL)
+	{
+		const TypeName *type = lfirst(cell);
+
+		if (type == NULL || !IsA(type, TypeName) || type->names == NIL)
+			continue;
+		if (type->pct_type
+				? names_temporary_relation(list_copy_head(type->names, list_length(type->names) - 1))
+				: is_temporary_type(type->names))
+			refuse_name(psprintf("the temporary type %s", TypeNameToString(type)));
+	}
+}
+
+static bool
+is_temporary_routine(const ObjectWithArgs *routine)
+{
+	if (is_qualified_as_temporary(routine->objname))
+		return true;
+	check_type_names(routine->objargs);
+	return false;
+}
+
 /* They can be in any schema, and are dropped with their table. */
 static bool
 are_temporary_statistics(List *name)
@@ -116,7 +152,7 @@ is_temporary_object(ObjectType type, Node *object)
 	if (IsA(object, RangeVar))
 		return kluster_is_temporary_relation(castNode(RangeVar, object));
 	if (IsA(object, ObjectWithArgs))
-		return is_qualified_as_temporary(castNode(ObjectWithArgs, object)->objname);
+		return is_temporary_routine(castNode(ObjectWithArgs, object));
 	if (IsA(object, TypeName))
 		return is_temporary_type(castNode(TypeName, object)->names);
 	switch (type)
@@ -143,6 +179,10 @@ is_temporary_object(ObjectType type, Node *object)
 			return IsA(linitial(castNode(List, object)), TypeName)
 					   ? is_temporary_object(OBJECT_DOMAIN, linitial(castNode(List, object)))
 					   : is_temporary_type(castNode(List, object));
+		case OBJECT_CAST:
+		case OBJECT_TRANSFORM:
+			check_type_names(castNode(List, object));
+			return false;
 		case OBJECT_STATISTIC_EXT:
 			return are_temporary_statistics(castNode(List, object));
 		case OBJECT_COLLATION:
@@ -238,8 +278,9 @@ creates_temporary(Node *statement)
 		case T_CreateStatsStmt:
 		{
 			Node *from = linitial(castNode(CreateStatsStmt, statement)->relations);
+			List *name = castNode(CreateStatsStmt, statement)->defnames;
 
-			return is_qualified_as_temporary(castNode(CreateStatsStmt, statement)->defnames) ||
+			return (name != NIL && name_becomes_temporary(name)) ||
 				   (IsA(from, RangeVar) && kluster_is_temporary_relation(castNode(RangeVar, from)));
 		}
 		default:
@@ -266,7 +307,7 @@ alters_temporary(Node *node)
 		case T_AlterPolicyStmt:
 			return kluster_is_temporary_relation(castNode(AlterPolicyStmt, node)->table);
 		case T_AlterFunctionStmt:
-			return is_qualified_as_temporary(castNode(AlterFunctionStmt, node)->func->objname);
+			return is_temporary_routine(castNode(AlterFunctionStmt, node)->func);
 		case T_AlterOperatorStmt:
 			return is_qualified_as_temporary(castNode(AlterOperatorStmt, node)->opername->objname);
 		case T_AlterTSConfigurationStmt:
@@ -291,6 +332,10 @@ alters_temporary(Node *node)
 			return is_temporary_subject(castNode(AlterObjectSchemaStmt, node)->objectType,
 										castNode(AlterObjectSchemaStmt, node)->relation,
 										castNode(AlterObjectSchemaStmt, node)->object);
+		case T_AlterObjectDependsStmt:
+			return is_temporary_subject(castNode(AlterObjectDependsStmt, node)->objectType,
+										castNode(AlterObjectDependsStmt, node)->relation,
+										castNode(AlterObjectDependsStmt, node)->object);
 		case T_CommentStmt:
 			return is_temporary_object(castNode(CommentStmt, node)->objtype,
 									   castNode(CommentStmt, node)->object);
@@ -324,11 +369,43 @@ check_like(const TableLikeClause *like)
 				 errdetail("Other compute nodes do not have this table."), errhint("Leave INCLUDING out.")));
 }
 
+/* %TYPE records no dependency, which would be refused afterwards. */
+static void
+check_signature(const CreateFunctionStmt *function)
+{
+	List *types = function->returnType == NULL ? NIL : list_make1(function->returnType);
+	const ListCell *cell;
+
+	foreach(cell, function->parameters)
+		types = lappend(types, lfirst_node(FunctionParameter, cell)->argType);
+	foreach(cell, types)
+		if (lfirst_node(TypeName, cell)->pct_type)
+			check_type_names(list_make1(lfirst(cell)));
+}
+
+static bool
+installs_as_temporary(const CreateExtensionStmt *extension)
+{
+	const List *path = fetch_search_path(false);
+	const ListCell *cell;
+
+	foreach(cell, extension->options)
+		if (strcmp(lfirst_node(DefElem, cell)->defname, "schema") == 0)
+			return is_temporary_schema(defGetString(lfirst(cell)));
+	return path != NIL && isTempNamespace(linitial_oid(path));
+}
+
 void
 kluster_check_temporary_sources(Node *statement)
 {
 	ListCell *cell;
 
+	if (IsA(statement, CreateFunctionStmt))
+		check_signature(castNode(CreateFunctionStmt, statement));
+	if (IsA(statement, CreateExtensionStmt) ? installs_as_temporary(castNode(CreateExtensionStmt, statement))
+											: IsA(statement, CreateForeignTableStmt) &&
+												  becomes_temporary(((CreateStmt *) statement)->relation))
+		refuse_name("the temporary schema");
 	if (IsA(statement, CreateSchemaStmt))
 		foreach(cell, castNode(CreateSchemaStmt, statement)->schemaElts)
 			kluster_check_temporary_sources(lfirst(cell));

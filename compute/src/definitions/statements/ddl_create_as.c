@@ -4,11 +4,13 @@
  */
 #include "postgres.h"
 
+#include "access/reloptions.h"
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
+#include "commands/defrem.h"
 #include "executor/executor.h"
 #include "executor/tstoreReceiver.h"
 #include "lib/stringinfo.h"
@@ -22,6 +24,7 @@
 #include "utils/rel.h"
 #include "utils/ruleutils.h"
 #include "utils/snapmgr.h"
+#include "utils/syscache.h"
 
 #include "base/compat.h"
 #include "definitions/log/ddl_text.h"
@@ -78,6 +81,25 @@ table_for(const CreateTableAsStmt *statement, const Query *query)
 	return create;
 }
 
+/* Those of PostgreSQL. */
+static void
+append_parameters(StringInfo out, Oid relid)
+{
+	bool is_null;
+	Datum stored = SysCacheGetAttr(RELOID, SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(relid)),
+								   Anum_pg_class_reloptions, &is_null);
+	const ListCell *cell;
+
+	foreach(cell, is_null ? NIL : untransformRelOptions(stored))
+	{
+		DefElem *option = lfirst(cell);
+
+		if (strcmp(option->defname, "shard") != 0)
+			appendStringInfo(out, ", %s = %s", quote_identifier(option->defname),
+							 quote_literal_cstr(defGetString(option)));
+	}
+}
+
 /* The statement for the other compute nodes, without the query: the rows are inserted only once. */
 static char *
 definition_of(Oid relid, uint32 shard, bool mirrored)
@@ -97,11 +119,13 @@ definition_of(Oid relid, uint32 shard, bool mirrored)
 	}
 	table_close(relation, NoLock);
 	if (get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE)
-		appendStringInfo(&out, ") PARTITION BY HASH (%s) WITH (partitions = %d)",
+		appendStringInfo(&out, ") PARTITION BY HASH (%s) WITH (partitions = %d",
 						 pg_get_partkeydef_columns(relid, false),
 						 list_length(find_inheritance_children(relid, NoLock)));
 	else
-		appendStringInfo(&out, ") WITH (shard = %s)", mirrored ? "all" : psprintf("%u", shard));
+		appendStringInfo(&out, ") WITH (shard = %s", mirrored ? "all" : psprintf("%u", shard));
+	append_parameters(&out, relid);
+	appendStringInfoChar(&out, ')');
 	return out.data;
 }
 
