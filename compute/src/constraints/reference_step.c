@@ -24,6 +24,8 @@
 /* The second read pointer of a log. */
 #define AHEAD 1
 
+static uint64 turns = 0;
+
 void
 kluster_store_change(KlusterKeyLog *log, const KlusterKeyChange *change)
 {
@@ -42,7 +44,9 @@ kluster_store_change(KlusterKeyLog *log, const KlusterKeyChange *change)
 		(void) tuplestore_alloc_read_pointer(log->changes, 0);
 	}
 	tuplestore_putvalues(log->changes, log->slot->tts_tupleDescriptor, values, nulls);
-	log->count++;
+	log->last_turn = ++turns;
+	if (log->count++ == 0)
+		log->first_turn = turns;
 	log->has_deletes |= change->deletes;
 	log->has_updates = log->has_updates || !change->deletes;
 	MemoryContextSwitchTo(caller);
@@ -207,8 +211,11 @@ may_overtake(const KlusterKeyLog *log, KlusterKeyLog *other)
 	read_referencing_table(other);
 	if (other->is_noticed && !only_checks(action_of(other)))
 		return false;
-	if (key->relid != second->relid || key->constraint == second->constraint ||
-		is_deferred(second, action_of(other)))
+	/* Another partition. One of its values can become one of this log, or the reverse. */
+	if (key->constraint == second->constraint)
+		return other == log || other->first_turn > log->last_turn ||
+			   !(log->has_updates || other->has_updates);
+	if (key->relid != second->relid || is_deferred(second, action_of(other)))
 		return true;
 	if (log->has_updates || other->has_updates)
 		return false;

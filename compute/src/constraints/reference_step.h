@@ -30,6 +30,8 @@ typedef struct KlusterKeyLog
 	bool has_ridden; /* reference_ahead.h */
 
 	uint64 count;
+	uint64 first_turn; /* of its first and its last change, among those of all logs */
+	uint64 last_turn;
 	uint64 due;	   /* of these changes: those up to the end of the running turn */
 	uint64 passed; /* those up to the present place in the queue */
 	uint64 taken;  /* those that are dealt with, which can be more */

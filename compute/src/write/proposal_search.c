@@ -249,27 +249,26 @@ store_missing(const Search *search, const List *missing)
 	return true;
 }
 
-/* For DO NOTHING: these need no locks. */
-static void
-leave_out_duplicates(Search *search)
+/* For DO NOTHING: these need no locks, and must not hold back a later row with their key. */
+static List *
+without_duplicates(KlusterModify *modify, const List *proposals)
 {
-	int count = list_length(search->proposals);
+	int count = list_length(proposals);
+	TupleDesc columns = CreateTupleDescCopy(RelationGetDescr(modify->relation));
 	TupleTableSlot **rows = palloc(sizeof(TupleTableSlot *) * count);
 	bool *exists = palloc0(sizeof(bool) * count);
 	List *left = NIL;
 
 	for (int i = 0; i < count; i++)
-		rows[i] =
-			ExecStoreHeapTuple(((KlusterProposal *) list_nth(search->proposals, i))->row,
-							   MakeSingleTupleTableSlot(search->slot->tts_tupleDescriptor, &TTSOpsHeapTuple),
-							   false);
-	kluster_find_duplicates(search->modify, rows, count, exists);
+		rows[i] = ExecStoreHeapTuple(((KlusterProposal *) list_nth(proposals, i))->row,
+									 MakeSingleTupleTableSlot(columns, &TTSOpsHeapTuple), false);
+	kluster_find_duplicates(modify, rows, count, exists);
 	for (int i = 0; i < count; i++)
 		if (exists[i])
-			((KlusterProposal *) list_nth(search->proposals, i))->fate = KLUSTER_EXISTS;
+			((KlusterProposal *) list_nth(proposals, i))->fate = KLUSTER_EXISTS;
 		else
-			left = lappend(left, list_nth(search->proposals, i));
-	search->proposals = left;
+			left = lappend(left, list_nth(proposals, i));
+	return left;
 }
 
 static void
@@ -324,7 +323,7 @@ try_as_first_work(Search *search, KlusterConnection *connection)
 void
 kluster_search_proposals(KlusterModify *modify, const List *proposals)
 {
-	Search search = begin_search(modify, proposals);
+	Search search;
 	KlusterConnection *connection =
 		kluster_cached_connection(KLUSTER_DATA, kluster_reading_shard(modify->table->shard));
 	bool is_done = false;
@@ -335,8 +334,7 @@ kluster_search_proposals(KlusterModify *modify, const List *proposals)
 	kluster_require_snapshot(connection->key.shard);
 	is_first = !connection->holds_locks && !IsolationUsesXactSnapshot() &&
 			   modify->table->shard != KLUSTER_ALL_SHARDS;
-	if (modify->upsert == NULL)
-		leave_out_duplicates(&search);
+	search = begin_search(modify, modify->upsert == NULL ? without_duplicates(modify, proposals) : proposals);
 	for (int i = 0; is_first && !is_done && i < MOST_DEADLOCKS; i++)
 		is_done = try_as_first_work(&search, connection);
 	if (!is_done)

@@ -170,3 +170,34 @@ begin; delete from p
 alter table c drop constraint fk
 commit
 select * from p
+
+-- case: cascade-keeps-order-between-parts
+create table p (id int primary key, code int unique)
+K: alter table p set (distribute_by = id, partitions = 2)
+create table c (id int primary key, code int references p (code) on update cascade)
+insert into p values (1, 10), (2, 20), (3, 30); insert into c values (1, 10), (2, 20), (3, 30)
+insert into p values (1, 11), (3, 31), (2, 30) on conflict (id) do update set code = excluded.code
+select * from c order by id
+
+-- case: cascade-keeps-order-between-partitions
+create table p (id int primary key) partition by range (id)
+create table p1 partition of p for values from (0) to (100); create table p2 partition of p for values from (100) to (200)
+create table c (id int primary key, p int references p on update cascade)
+insert into p values (1), (2), (101); insert into c values (1, 1), (2, 2), (3, 101)
+set enable_hashjoin = off; set enable_mergejoin = off
+merge into p using (values (1, 11), (101, 111), (2, 101)) s (a, b) on p.id = s.a when matched then update set id = s.b when not matched then insert values (s.a)
+select * from c order by id
+
+-- case: cascaded-update-does-not-overtake-cascaded-delete
+create table p (id int primary key) partition by range (id)
+create table p1 partition of p for values from (0) to (100); create table p2 partition of p for values from (100) to (200)
+create table c (id int primary key, p int references p on update cascade on delete cascade)
+insert into p values (1), (2), (101); insert into c values (1, 1), (2, 2), (3, 101)
+set enable_hashjoin = off; set enable_mergejoin = off
+merge into p using (values (1, 11), (101, null), (2, 101)) s (a, b) on p.id = s.a when matched and s.b is null then delete when matched then update set id = s.b when not matched then insert values (s.a)
+select * from c order by id
+
+-- case: do-nothing-returning-keeps-order-after-a-skipped-row
+create table t (id int primary key, u int unique); insert into t values (1, 0)
+insert into t values (1, 10), (2, 10), (2, 20) on conflict do nothing returning *
+select * from t order by id
