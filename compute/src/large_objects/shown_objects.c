@@ -54,8 +54,9 @@ shown_rows(Oid catalog, const char *source)
 	if (catalog == LargeObjectMetadataRelationId)
 		return "SELECT id, kluster.large_object_owner(rights), kluster.large_object_acl(rights) FROM " KLUSTER_OBJECTS
 			   " WHERE rights IS NOT NULL AND " KLUSTER_SEES_OBJECT_TABLES;
+	/* Of a plain column, the planner would show sampled values to the operators of a query before its privileges are checked. */
 	if (catalog == LargeObjectRelationId)
-		return "SELECT * FROM " KLUSTER_OBJECT_PAGES " WHERE id <> " KLUSTER_RECEIPTS;
+		return "SELECT id, page, bytes || '' FROM " KLUSTER_OBJECT_PAGES " WHERE id <> " KLUSTER_RECEIPTS;
 	if (catalog == DescriptionRelationId &&
 		(kluster_is_dump() || names_objects(source) || names_objects(debug_query_string)))
 		return "SELECT id, 'pg_largeobject'::regclass::oid, 0, comment COLLATE \"C\" FROM " KLUSTER_OBJECTS

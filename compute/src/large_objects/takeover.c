@@ -228,10 +228,10 @@ may_have_objects(Oid database, Oid space)
 
 /* Their names, without those in `done`. */
 static List *
-open_databases(List *done, MemoryContext context)
+remaining_databases(List *done, MemoryContext context)
 {
 	List *rows = begin_with_rows(
-		"SELECT oid, dattablespace, datname FROM pg_database WHERE datallowconn AND datname <> 'template1'");
+		"SELECT oid, dattablespace, datname FROM pg_database WHERE datname NOT IN ('template0', 'template1')");
 	List *names = NIL;
 	ListCell *cell;
 
@@ -258,7 +258,7 @@ kluster_takeover_main(Datum argument)
 	ListCell *cell;
 
 	begin_worker(KLUSTER_HOME_DATABASE);
-	for (long pause = FIRST_PAUSE; (names = open_databases(done, context)) != NIL;
+	for (long pause = FIRST_PAUSE; (names = remaining_databases(done, context)) != NIL;
 		 pause = Min(2 * pause, LONGEST_PAUSE))
 	{
 		ResetLatch(MyLatch);

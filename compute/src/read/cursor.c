@@ -45,10 +45,11 @@ typedef struct Cursor
 	bool is_finished;
 	bool is_fetched;
 	KlusterSurroundings holder;
-	Oid role;				  /* of the session, when the holder got it */
-	int depth;				  /* of the holder */
-	KlusterReliance reliance; /* of the rows that were read ahead */
-	KlusterReliance end;	  /* of the fact that no further row follows them */
+	KlusterSurroundings lender; /* the holder before a function has fetched from it */
+	Oid role;					/* of the session, when the holder got it */
+	int depth;					/* of the holder */
+	KlusterReliance reliance;	/* of the rows that were read ahead */
+	KlusterReliance end;		/* of the fact that no further row follows them */
 	MemoryContextCallback forget;
 } Cursor;
 
@@ -88,6 +89,8 @@ hand_over(Cursor *cursor, KlusterSurroundings holder)
 	/* The level of a savepoint ends before its function does. */
 	if (depth <= cursor->depth)
 		holder.level = Min(holder.level, cursor->holder.level);
+	else
+		cursor->lender = cursor->holder;
 	cursor->depth = depth;
 	cursor->role = GetOuterUserId();
 	set_holder(cursor, holder);
@@ -134,7 +137,7 @@ note(QueryDesc *query, KlusterCalls calls)
 	cursor->query = query;
 	cursor->calls_stable = calls.stables > 0;
 	cursor->calls_volatile = calls.volatiles > 0;
-	cursor->holder = kluster_surroundings();
+	cursor->holder = cursor->lender = kluster_surroundings();
 	cursor->role = GetOuterUserId();
 	cursor->depth = depth;
 	dlist_push_tail(&cursors, &cursor->link);
@@ -318,6 +321,18 @@ kluster_fetch_cursor(const QueryDesc *query)
 	}
 }
 
+/* When the function of its holder ends. Only a FETCH takes a cursor out of a restricted operation. */
+static KlusterSurroundings
+next_holder(const Cursor *cursor, FmgrHookEventType event)
+{
+	/* After an error, only the rollback brings the user of the caller back. */
+	KlusterSurroundings next = event == FHET_END ? kluster_surroundings() : cursor->lender;
+
+	if ((cursor->holder.context & ~next.context & SECURITY_RESTRICTED_OPERATION) != 0)
+		return (KlusterSurroundings){cursor->holder.user, cursor->holder.context, next.level};
+	return next;
+}
+
 void
 kluster_follow_call(FmgrHookEventType event)
 {
@@ -331,9 +346,7 @@ kluster_follow_call(FmgrHookEventType event)
 
 		if (cursor->depth <= depth)
 			continue;
-		/* After an error, only the rollback brings the user of the caller back. */
-		hand_over(cursor, event == FHET_END ? kluster_surroundings()
-											: (KlusterSurroundings){.user = GetOuterUserId()});
+		hand_over(cursor, next_holder(cursor, event));
 		if (event == FHET_END && !cursor->is_fetched && !cursor->is_finished &&
 			cursor->portal->status == PORTAL_READY)
 			kluster_open_cursor(cursor->query->estate, is_reader_known(cursor));

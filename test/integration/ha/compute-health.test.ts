@@ -22,6 +22,11 @@ beforeAll(async () => {
   const shape = { ha_mode: 'no_rep', shards: '2', nodes: '1', comps: '1', dbcfg: '1' };
   const job = await installation.done('create_cluster', shape);
   id = Number(job.attachment?.['cluster_id']);
+  // The health check runs as a superuser, and would fail if it took this for the built-in function.
+  await probe.onCompute(await comp(), (session) =>
+    session.query(`CREATE FUNCTION public.pg_stat_get_activity(text) RETURNS TABLE (backend_type text)
+      LANGUAGE plpgsql AS $$ BEGIN RAISE 'called'; END $$`),
+  );
 });
 afterAll(async () => {
   await probe?.close();

@@ -201,3 +201,36 @@ K: do $$ declare k refcursor := 'a'; begin move k; assert false; exception when 
 set local search_path = other, public
 K: do $$ declare k refcursor := 'b'; begin move k; assert false; exception when feature_not_supported then end $$
 commit
+
+-- case: cursor-keeps-definer-after-caught-error
+create role keeper; grant keeper to current_user; grant create on schema public to keeper
+set role keeper
+create table note (n int); create function as_keeper(i int) returns int language plpgsql stable as $$ begin if current_user <> 'keeper' then raise exception 'runs as another role'; end if; return i; end $$
+create function fetch_and_fail(c refcursor) returns void language plpgsql set work_mem = '5MB' as $$ declare i int; begin fetch c into i; raise division_by_zero; end $$
+create function work() returns int language plpgsql security definer as $$ declare c refcursor; i int; begin open c no scroll for select as_keeper(g) from generate_series(1, 3) g; begin perform fetch_and_fail(c); exception when division_by_zero then null; end; insert into note values (1); fetch c into i; close c; return i; end $$
+reset role
+select work()
+
+-- case: cursor-keeps-view-owner-after-caught-error
+create role keeper; grant keeper to current_user; grant create on schema public to keeper
+set role keeper
+create table note (n int); create function as_keeper(i int) returns int language plpgsql stable as $$ begin if current_user <> 'keeper' then raise exception 'runs as another role'; end if; return i; end $$
+create function fetch_and_fail(c refcursor) returns void language plpgsql set work_mem = '5MB' as $$ declare i int; begin fetch c into i; raise division_by_zero; end $$
+create function work() returns int language plpgsql  as $$ declare c refcursor; i int; begin open c no scroll for select as_keeper(g) from generate_series(1, 3) g; begin perform fetch_and_fail(c); exception when division_by_zero then null; end; insert into note values (1); fetch c into i; close c; return i; end $$
+create materialized view m as select work() with no data
+reset role
+refresh materialized view m
+select * from m
+
+-- case: forgotten-cursor-of-refresh-in-wrapper
+create role keeper; grant keeper to current_user; grant create on schema public to keeper
+set role keeper
+create table note (n int); create function as_keeper(i int) returns int language plpgsql stable as $$ begin if current_user <> 'keeper' then raise exception 'runs as another role'; end if; return i; end $$
+create function leave_open() returns int language plpgsql  as $$ declare c refcursor; i int; begin open c no scroll for select as_keeper(g) from generate_series(1, 3) g; fetch c into i; return i; end $$
+create materialized view m as select leave_open() with no data
+reset role
+create function renew() returns void language plpgsql set work_mem = '5MB' as $$ begin refresh materialized view m; end $$
+begin
+select renew()
+insert into note values (1)
+commit

@@ -271,3 +271,14 @@ B: select * from pg_get_object_address('large object', '{4711}', '{}')
 select pg_get_object_address('large object', '{4712}', '{}')
 select pg_get_object_address('large object', '{x}', '{}')
 select pg_get_object_address('large object', '{}', '{}')
+
+-- case: statistics-of-pages-need-the-privilege
+create role guest; grant guest to current_user
+select count(lo_from_bytea(n::oid, 'private')) from generate_series(1, 20) n
+K: analyze kluster.large_object_pages
+create function looks(bytea, bytea) returns bool language plpgsql stable as $$ begin raise exception 'was called'; end $$
+create operator === (function = looks, leftarg = bytea, rightarg = bytea, restrict = eqsel)
+set role guest
+select lo_get(1)
+select loid from pg_largeobject where data === 'x'::bytea
+reset role

@@ -107,3 +107,41 @@ begin; insert into t values (2, 2, 'Bob'); insert into p values (2); create or r
 B: select * from t where clean(name) = 'xox'
 create function noop() returns trigger language plpgsql as 'begin return null; end'; create constraint trigger later after insert on t initially deferred for each row execute function noop()
 begin; insert into t values (3, 2, 'Cy'); reindex table t; commit
+
+-- case: reindex-checks-global-key
+create function canon(text) returns text language plpgsql immutable as $$ begin return $1; end $$
+create table t (id int primary key, v text); insert into t values (1, 'Ann'), (3, 'ann'); create unique index u on t (canon(v))
+K: alter table t set (distribute_by = id, partitions = 2)
+create or replace function canon(text) returns text language plpgsql immutable as $$ begin return lower($1); end $$
+reindex table t
+reindex index u
+
+-- case: reindex-checks-global-exclusion
+create function span(int) returns int4range language plpgsql immutable as $$ begin return int4range($1, $1 + 1); end $$
+create table t (id int primary key, exclude using gist (span(id) with &&)); insert into t values (1), (3)
+K: alter table t set (distribute_by = id, partitions = 2)
+create or replace function span(int) returns int4range language plpgsql immutable as $$ begin return int4range($1, $1 + 9); end $$
+reindex table t
+
+-- case: rewrite-computes-index-as-owner
+create role t59_owner; grant t59_owner to current_user; grant all on schema public to t59_owner
+create function f(int) returns int language plpgsql immutable as $$ begin if current_user <> 't59_owner' then raise 'not the owner'; end if; return $1; end $$
+set role t59_owner
+create table t (id int primary key, n int, m int); insert into t values (1, 1, 1); create index on t (f(n))
+reset role
+alter table t alter m type int using m + 1
+
+-- case: reindex-checks-exclusion-as-owner
+create role t59_keeper; grant t59_keeper to current_user; grant all on schema public to t59_keeper
+create function f(int) returns int4range language plpgsql immutable as $$ begin if current_user <> 't59_keeper' then raise 'not the owner'; end if; return int4range($1, $1 + 1); end $$
+set role t59_keeper
+create table t (id int primary key, exclude using gist (f(id) with &&)); insert into t values (1), (3)
+reset role
+reindex table t
+
+-- case: reindex-undoes-settings-of-functions
+create function f(int) returns int4range language plpgsql immutable as $$ begin perform set_config('app.mark', 'changed', false); return int4range($1, $1 + 1); end $$
+create table t (id int primary key, exclude using gist (f(id) with &&)); insert into t values (1), (3)
+set app.mark = 'kept'
+reindex table t
+show app.mark

@@ -52,6 +52,7 @@
 #include "definitions/tables/ddl_track.h"
 #include "index/codec/encoder.h"
 #include "index/index_column.h"
+#include "table/global_key.h"
 #include "table/table_shape.h"
 #include "topology/closure.h"
 
@@ -265,9 +266,9 @@ kluster_renews_indexes(Oid relid, const ReindexStmt *statement)
 	return is_view(relid) || (renews && kluster_may_add_columns());
 }
 
-/* Also the earlier and outdated indexes that the statement does not name: the rows are written anyway. */
+/* Also the earlier and outdated indexes that the statement does not name: the rows are written anyway. `global_keys`: gets those to check. */
 static void
-renew_table(Oid relid, const ReindexStmt *statement)
+renew_table(Oid relid, const ReindexStmt *statement, List **global_keys)
 {
 	ListCell *cell;
 
@@ -275,7 +276,11 @@ renew_table(Oid relid, const ReindexStmt *statement)
 	foreach(cell, indexes_to_renew(relid, statement))
 	{
 		kluster_choose_index_columns(lfirst_oid(cell));
-		if (is_exclusion(lfirst_oid(cell)) && has_replaceable_parts(lfirst_oid(cell)))
+		if (!has_replaceable_parts(lfirst_oid(cell)))
+			continue;
+		if (OidIsValid(kluster_global_index(lfirst_oid(cell))))
+			*global_keys = list_append_unique_oid(*global_keys, kluster_global_index(lfirst_oid(cell)));
+		else if (is_exclusion(lfirst_oid(cell)))
 			kluster_check_exclusion(relid, lfirst_oid(cell));
 	}
 }
@@ -296,6 +301,7 @@ void
 kluster_renew_indexes(Oid relid, Node *statement)
 {
 	List *known = NIL;
+	List *global_keys = NIL;
 	ListCell *cell;
 
 	if (is_view(relid))
@@ -313,11 +319,13 @@ kluster_renew_indexes(Oid relid, Node *statement)
 		else if (has_to_renew(lfirst_oid(cell), statement))
 		{
 			known = lappend(known, linitial(kluster_known_of_rows(lfirst_oid(cell))));
-			renew_table(lfirst_oid(cell), castNode(ReindexStmt, statement));
+			renew_table(lfirst_oid(cell), castNode(ReindexStmt, statement), &global_keys);
 			kluster_upgrade_overflows(lfirst_oid(cell), kluster_reindexes_concurrently(statement));
 		}
 		kluster_review_keys(lfirst_oid(cell));
 	}
+	foreach(cell, global_keys)
+		kluster_recheck_global_key(lfirst_oid(cell));
 	if (!kluster_replaying())
 		kluster_rewrite_tables(known);
 }

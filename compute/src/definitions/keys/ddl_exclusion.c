@@ -15,6 +15,7 @@
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
+#include "base/elevation.h"
 #include "base/relation_facts.h"
 #include "definitions/keys/ddl_exclusion.h"
 #include "definitions/keys/ddl_unique.h"
@@ -153,6 +154,7 @@ kluster_check_exclusion(Oid relid, Oid index_oid)
 	Oid *operators;
 	Oid *functions;
 	uint16 *strategies;
+	KlusterElevation owner = kluster_act_as(relation->rd_rel->relowner);
 
 	RelationGetExclusionInfo(index, &operators, &functions, &strategies);
 	initStringInfo(&search);
@@ -171,6 +173,7 @@ kluster_check_exclusion(Oid relid, Oid index_oid)
 				 errmsg("could not create exclusion constraint \"%s\"", RelationGetRelationName(index)),
 				 errdetail("Rows of the table conflict with each other."),
 				 errtableconstraint(relation, RelationGetRelationName(index))));
+	kluster_end_elevation(&owner);
 	index_close(index, AccessShareLock);
 	table_close(relation, AccessShareLock);
 }

@@ -15,6 +15,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/elevation.h"
 #include "base/relation_facts.h"
 #include "cluster/locks/table_locks.h"
 #include "constraints/conflict_check.h"
@@ -128,8 +129,11 @@ check_rows(Relation index, LOCKMODE mode)
 {
 	Relation table = table_open(index->rd_index->indrelid, AccessShareLock);
 	TupleTableSlot *key = MakeSingleTupleTableSlot(kluster_index_row_type(table, index), &TTSOpsHeapTuple);
+	KlusterElevation owner = kluster_act_as(table->rd_rel->relowner);
+	bool found = find_duplicate(table, index, mode, key);
 
-	if (find_duplicate(table, index, mode, key))
+	kluster_end_elevation(&owner);
+	if (found)
 	{
 		slot_getallattrs(key);
 		kluster_raise_duplicated(table, index,
@@ -164,10 +168,14 @@ compute_entries(Oid oid)
 {
 	Expr *condition = kluster_guard_condition(oid);
 	Oid relid = condition == NULL ? InvalidOid : kluster_table_of_index(oid);
+	KlusterElevation owner;
 
-	if (condition != NULL && !kluster_is_new_and_empty(kluster_read_place(relid)))
-		(void) kluster_read_as_owner(relid, psprintf("SELECT 1 FROM ONLY %s", kluster_quoted_name(relid)),
-									 condition, NULL);
+	if (condition == NULL || kluster_is_new_and_empty(kluster_read_place(relid)))
+		return;
+	owner = kluster_act_as(kluster_owner_of(relid));
+	(void) kluster_read_as_owner(relid, psprintf("SELECT 1 FROM ONLY %s", kluster_quoted_name(relid)),
+								 condition, NULL);
+	kluster_end_elevation(&owner);
 }
 
 void
@@ -225,6 +233,12 @@ kluster_note_global_key(Oid index)
 
 	foreach(cell, kluster_replaying() || excludes(index) ? NIL : global_keys_in(index))
 		kluster_check_when_settled(check_index, lfirst_oid(cell));
+}
+
+void
+kluster_recheck_global_key(Oid global)
+{
+	kluster_check_when_settled(check_index, global);
 }
 
 void

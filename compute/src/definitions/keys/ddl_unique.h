@@ -18,6 +18,9 @@ extern void kluster_note_global_key(Oid index);
 /* The same for one that was defined again for new types. It needs no check if it compares the same values as before. */
 extern void kluster_note_retyped_key(Oid index);
 
+/* For a global key whose functions may have changed. */
+extern void kluster_recheck_global_key(Oid global);
+
 /* For all indexes of a table that has got a partition with rows. */
 extern void kluster_note_global_keys_of(Oid relid);
 

@@ -9,7 +9,9 @@
 #include "miscadmin.h"
 #include "partitioning/partbounds.h"
 
+#include "base/elevation.h"
 #include "base/quote.h"
+#include "base/relation_facts.h"
 #include "definitions/rewrite/rewrite_row.h"
 #include "definitions/tables/owner_query.h"
 #include "index/index_writer.h"
@@ -312,18 +314,18 @@ append_pack(StringInfo out, const KlusterComputation *computation, char **values
 static void
 append_index_entries(StringInfo out, const KlusterComputation *computation)
 {
+	KlusterElevation owner;
 	ListCell *cell;
-	Oid user;
-	int context;
 
-	GetUserIdAndSecContext(&user, &context);
-	kluster_become_owner(computation->rewrite->relid);
+	if (computation->writers == NIL)
+		return;
+	owner = kluster_act_as(kluster_owner_of(computation->rewrite->relid));
 	foreach(cell, computation->writers)
 	{
 		appendStringInfoChar(out, ',');
 		kluster_append_index_entry(out, lfirst(cell), computation->new_row);
 	}
-	SetUserIdAndSecContext(user, context);
+	kluster_end_elevation(&owner);
 }
 
 void

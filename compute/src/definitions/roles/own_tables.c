@@ -34,8 +34,7 @@ permits(const KlusterPermission *permission)
 		return true;
 	own_schema = get_namespace_oid("kluster", true);
 	return !has_passwords(permission->relid, own_schema) &&
-		   (permission->requiredPerms == ACL_SELECT || get_rel_namespace(permission->relid) != own_schema ||
-			get_rel_relkind(permission->relid) == RELKIND_VIEW);
+		   (permission->requiredPerms == ACL_SELECT || get_rel_namespace(permission->relid) != own_schema);
 }
 
 bool

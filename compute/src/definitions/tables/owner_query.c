@@ -121,7 +121,7 @@ kluster_read_as_owner(Oid relid, const char *sql, Expr *filter, TupleTableSlot *
 	found = run(plan_for_all_rows(relid, sql, filter), sql, row);
 	SetUserIdAndSecContext(user, context);
 	PopActiveSnapshot();
-	AtEOXact_GUC(true, settings);
+	AtEOXact_GUC(false, settings);
 	return found ? 1 : 0;
 }
 

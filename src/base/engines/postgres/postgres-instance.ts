@@ -298,7 +298,8 @@ export class PostgresInstance implements EngineInstance {
       port,
       user: localRole,
       database: 'postgres',
-      options: sessionOptions,
+      // A function of an application must not take the place of a built-in one.
+      options: `${sessionOptions} -c search_path=pg_catalog,pg_temp -c role=none`,
     };
   }
 }
