@@ -97,6 +97,9 @@ it('the wrong wal_level', async () => {
 
 it('a target that is not empty', async () => {
   const target = await ground.address('postgres');
+  await rowsAt(target, 'SELECT lo_create(1)');
+  await expectRefusal([...login(), '--database', 'postgres'], /large objects/);
+  await rowsAt(target, 'SELECT lo_unlink(1)');
   await rowsAt(target, 'CREATE TABLE mine (id int PRIMARY KEY)');
   await expectRefusal([...login(), '--database', 'postgres'], /mine/);
   await rowsAt(target, 'INSERT INTO mine VALUES (1)');

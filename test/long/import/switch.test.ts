@@ -121,6 +121,15 @@ describe('large objects', () => {
     },
   );
 
+  it('of tables that were left out survive a return', async () => {
+    const { sides, old } = await pair();
+    const plan = { ...sides.plan, omissions: { names: ['table public.docs'], objects: [], emptied: [] } };
+    await cutOver(sides, steps, signal);
+    await (await old()).query('SELECT lo_create(6)');
+    await returnToSource({ ...sides, plan }, steps, signal);
+    expect(await valueOf(await old(), contents)).toMatch(/^6 /u);
+  });
+
   it('can be created for the first time after the cut-over', async () => {
     const { sides, old, cluster } = await pair();
     await cutOver(sides, steps, signal);

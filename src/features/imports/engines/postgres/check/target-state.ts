@@ -4,7 +4,7 @@ import { numberOf } from '../../../../../base/engines/sql.ts';
 import { someNames } from '../../../core/definitions.ts';
 import type { Finding } from '../../../core/findings.ts';
 import { sharedDatabase } from '../define/database-state.ts';
-import { readTargetObjects } from '../define/target-objects.ts';
+import { readTargetContents } from '../define/target-objects.ts';
 import {
   readTargetRoles,
   targetDatabase,
@@ -54,9 +54,9 @@ async function databaseFindings(target: Target, exists: boolean): Promise<readon
         advice: `${another}.`,
       },
     ];
-  const objects = exists ? await withTarget(target, database, readTargetObjects) : [];
+  const objects = exists ? await withTarget(target, database, readTargetContents) : [];
   if (objects.length === 0) return database === sharedDatabase ? [sharedFinding] : [];
-  const problem = `It is not empty in the cluster. It has ${someNames(objects.map(({ name }) => name))}.`;
+  const problem = `It is not empty in the cluster. It has ${someNames(objects)}.`;
   return [{ ...common, topic: 'target', problem, advice: `${another}, or drop these objects.` }];
 }
 

@@ -18,7 +18,7 @@ import {
   requireProgress,
   startStatements,
 } from './progress.ts';
-import { readTargetObjects } from './target-objects.ts';
+import { readTargetContents, readTargetObjects } from './target-objects.ts';
 import {
   dropDatabase,
   hasDatabase,
@@ -61,7 +61,7 @@ export async function createTargetDatabase(target: PlannedTarget): Promise<void>
   });
   await withPrepared(target, async (session) => {
     if ((await readProgress(session, target)) !== null) return;
-    const names = (await readTargetObjects(session)).map(({ name }) => name);
+    const names = await readTargetContents(session);
     if (names.length > 0)
       throw new KlusterError(
         'import_target_not_empty',

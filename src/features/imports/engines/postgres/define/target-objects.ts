@@ -23,3 +23,10 @@ const objects = `
 /** The schemas of the session's database, and the objects in `public`. Extensions do not count. */
 export const readTargetObjects = (session: SqlSession): Promise<readonly Static<typeof TargetObject>[]> =>
   typedRows(session, TargetObject, objects);
+
+/** The names of what keeps an import out of the database. A cut-over would delete its large objects. */
+export async function readTargetContents(session: SqlSession): Promise<readonly string[]> {
+  const names = (await readTargetObjects(session)).map(({ name }) => name);
+  const stored = await session.rows('SELECT FROM pg_largeobject_metadata LIMIT 1');
+  return stored.length === 0 ? names : [...names, 'large objects'];
+}

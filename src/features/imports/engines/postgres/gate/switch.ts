@@ -35,7 +35,7 @@ type WithSession = <T>(signal: AbortSignal, run: (session: SqlSession) => Promis
 export interface Sides {
   /** Of the import. */
   readonly name: string;
-  readonly plan: Pick<ImportPlan, 'tables' | 'partitionedTables' | 'sequences'>;
+  readonly plan: Pick<ImportPlan, 'tables' | 'partitionedTables' | 'sequences' | 'omissions'>;
   /** Those of the source were left out. */
   readonly omitsLargeObjects?: boolean;
   /** Each call opens a new session. */
@@ -365,7 +365,10 @@ export function cutOver(sides: Sides, steps: CutOverSteps, signal: AbortSignal):
 
 /** Like `cutOver`. */
 export function returnToSource(sides: Sides, steps: ReturnSteps, signal: AbortSignal): Promise<Switched> {
-  const objects = new ObjectCopy({ pass: null, deletes: sides.omitsLargeObjects !== true });
+  // Tables that were left out stay writable on the source, and can have got new objects.
+  const omitsTables =
+    sides.plan.omissions?.names.some((name) => /^(?:rows of|table|schema) /u.test(name)) === true;
+  const objects = new ObjectCopy({ pass: null, deletes: sides.omitsLargeObjects !== true && !omitsTables });
   const attempt: Direction['attempt'] = async (sessions) => {
     if ((await sourceState(sessions.held.source, sides.name)) !== 'cut over')
       throw wrongStage('return', 'the source does not refuse writes for this import any more');
