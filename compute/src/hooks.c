@@ -618,8 +618,7 @@ before_commit(void)
 	while (PreCommit_Portals(false));
 
 	/* PostgreSQL would do this after the decision, but it can fail. */
-	if (kluster_has_branches() || kluster_may_change_tables())
-		PreCommit_on_commit_actions();
+	PreCommit_on_commit_actions();
 	kluster_store_view_rows();
 
 	/* After the last change. The first step uses the metadata server, so it comes before the transaction there. */

@@ -3,6 +3,8 @@
  */
 #include "postgres.h"
 
+#include "access/table.h"
+#include "access/tupconvert.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_trigger.h"
 #include "commands/trigger.h"
@@ -78,6 +80,38 @@ fire(PG_FUNCTION_ARGS)
 	if (taken->is_deferrable && kluster_defers_trigger(data, taken->estate))
 		return PointerGetDatum(NULL);
 	return call_function(fcinfo);
+}
+
+/* Transition tables have the rows of the table that the statement names, and are read as those of the trigger's table. */
+static void
+require_same_layout(const ResultRelInfo *target, const Trigger *trigger, Oid whole)
+{
+	Relation named =
+		(target->ri_RootResultRelInfo != NULL ? target->ri_RootResultRelInfo : target)->ri_RelationDesc;
+	Relation shown =
+		table_open(OidIsValid(whole) ? whole : RelationGetRelid(target->ri_RelationDesc), AccessShareLock);
+
+	if (convert_tuples_by_name(RelationGetDescr(named), RelationGetDescr(shown)) != NULL)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("row trigger \"%s\" cannot get the transition tables of \"%s\"",
+							   trigger->tgname, RelationGetRelationName(named)),
+						errdetail("Its columns have other positions than those of \"%s\".",
+								  RelationGetRelationName(shown)),
+						errhint("Change the rows through that table, or use a trigger for each statement.")));
+	table_close(shown, NoLock);
+}
+
+void
+kluster_check_transition_layouts(const ResultRelInfo *target)
+{
+	for (int i = 0; target->ri_TrigDesc != NULL && i < target->ri_TrigDesc->numtriggers; i++)
+	{
+		const Trigger *trigger = &target->ri_TrigDesc->triggers[i];
+
+		if (trigger->tgisclone && (trigger->tgoldtable != NULL || trigger->tgnewtable != NULL))
+			require_same_layout(target, trigger,
+								kluster_table_of_part(RelationGetRelid(target->ri_RelationDesc)));
+	}
 }
 
 static void

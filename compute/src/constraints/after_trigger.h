@@ -35,4 +35,7 @@ extern void kluster_queue_early_triggers(TriggerDesc *early, ModifyTableState *o
 /* A target for which each ExecASTruncateTriggers() queues a call of `step`. A statement can have one. */
 extern ResultRelInfo *kluster_make_carrier(EState *estate, void (*step)(void *), void *argument);
 
+/* For a table that a statement changes: refuses row triggers that would misread their transition tables. */
+extern void kluster_check_transition_layouts(const ResultRelInfo *target);
+
 #endif

@@ -150,9 +150,16 @@ needs_real_ids(Node *node, void *context)
 static bool
 has_column(const PlannerInfo *root, Oid relid, AttrNumber column)
 {
+	const ListCell *cell;
+
 	if (column != MinTransactionIdAttributeNumber)
 		return column == TableOidAttributeNumber ||
 			   (column == SelfItemPointerAttributeNumber && kluster_table(relid)->row_column != NULL);
+	/* The subqueries of expressions have left their queries by now. */
+	foreach(cell, root->glob->subroots)
+		if (lfirst(cell) != NULL &&
+			needs_real_ids((Node *) lfirst_node(PlannerInfo, cell)->parse, &(Casts){0}))
+			return false;
 	for (; root != NULL; root = root->parent_root)
 		if (needs_real_ids((Node *) root->parse, &(Casts){0}))
 			return false;

@@ -192,7 +192,7 @@ kluster_has_own_object(Oid part, ObjectAddress *object)
 	ScanKeyData keys[2];
 	SysScanDesc scan;
 	HeapTuple row;
-	bool found = GetComment(part, RelationRelationId, 0) != NULL;
+	bool found = false;
 
 	if (object != NULL)
 		*object = InvalidObjectAddress;
@@ -210,7 +210,7 @@ kluster_has_own_object(Oid part, ObjectAddress *object)
 	}
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
-	return found;
+	return found || GetComment(part, RelationRelationId, 0) != NULL;
 }
 
 bool

@@ -140,6 +140,19 @@ swap_style(Style new)
 static const Style stable_style = {USE_ISO_DATES,	 DATEORDER_YMD, INTSTYLE_POSTGRES, 3,
 								   BYTEA_OUTPUT_HEX, true};
 
+/* The input functions refuse it. Only a zone in POSIX notation can have one, and its rules are the same in each year. */
+static bool
+has_unreadable_offset(const pg_tz *zone)
+{
+	static const pg_tz *readable = NULL;
+
+	for (pg_time_t day = 0; zone != readable && day < SECS_PER_YEAR; day += SECS_PER_DAY)
+		if (labs(pg_localtime(&day, zone)->tm_gmtoff) > MAX_TZDISP_HOUR * SECS_PER_HOUR)
+			return true;
+	readable = zone;
+	return false;
+}
+
 char *
 kluster_stable_output(FmgrInfo *output, Datum value)
 {
@@ -148,11 +161,7 @@ kluster_stable_output(FmgrInfo *output, Datum value)
 
 	PG_TRY();
 	{
-		long offset;
-
-		/* The input functions refuse such offsets. */
-		if (pg_get_timezone_offset(session_timezone, &offset) &&
-			labs(offset) > MAX_TZDISP_HOUR * SECS_PER_HOUR)
+		if (has_unreadable_offset(session_timezone))
 			session_timezone = pg_tzset("GMT");
 		text = OutputFunctionCall(output, value);
 	}

@@ -119,6 +119,7 @@ kluster_new_modify(EState *estate, ResultRelInfo *target, List *columns)
 	modify->outer = kluster_outer_modifies(estate, RelationGetRelid(modify->relation));
 	modify->running_in = GetCurrentSubTransactionId();
 	kluster_give_triggers_whole_oids(target->ri_TrigDesc, RelationGetRelid(modify->relation));
+	kluster_check_transition_layouts(target);
 	kluster_take_after_triggers(estate, target);
 	kluster_take_before_triggers(estate, target);
 	kluster_begin_changing(estate);

@@ -109,3 +109,34 @@ select k, array(select id from page where id % 3 = k order by url desc limit 3) 
 create extension seg; create table m(id int primary key, s seg); insert into m values (1, '1.5 .. 2.5')
 K: do $$ begin insert into m values (2, '1234567 .. 1234569'); assert false; exception when feature_not_supported then end $$
 select id, s::text from m
+
+-- case: recursion-with-one-scan-has-one-snapshot
+create table t (id int primary key, parent int, v int); insert into t select g, g - 1, 0 from generate_series(1, 2000) g
+analyze t
+set enable_nestloop = off; set enable_mergejoin = off
+B: select pg_advisory_lock(5902)
+with recursive r(id, v) as (select 0, 0 union all select t.id, t.v from r join t on t.parent = r.id where r.id < 5) select id, v, pg_advisory_xact_lock(5900 + id)::text from r
+B: update t set v = 1 where id < 10 -- at once
+B: select pg_advisory_unlock(5902)
+select 1
+
+-- case: scan-below-correlated-aggregate-has-one-snapshot
+create table t (id int primary key, f float8); insert into t values (1, 1), (2, 2)
+B: select pg_advisory_lock(5912)
+select g, pg_advisory_xact_lock(5910 + g)::text, (select sum(f * g) from t) from generate_series(1, 3) g
+B: update t set f = f * 100 -- at once
+B: select pg_advisory_unlock(5912)
+select 1
+
+-- case: xmin-against-id-from-subquery
+create table t (id int primary key)
+begin; insert into t values (1)
+K: do $r$ begin execute $q$select count(*) from t where xmin = (select pg_current_xact_id()::xid)$q$; raise 'accepted'; exception when sqlstate '0A000' then null; end $r$
+commit
+
+-- case: range-written-in-far-zone-with-summer-time
+create table t (id int primary key, r tstzrange, a timestamptz[])
+set timezone = 'AAA-20BBB'
+insert into t values (1, tstzrange('2020-01-01 00:00+00', null), array['2020-01-01 00:00+00'::timestamptz])
+set timezone = 'UTC'
+select id, r::text, a::text from t

@@ -5,7 +5,9 @@
 
 #include "access/genam.h"
 #include "access/htup_details.h"
+#include "access/sysattr.h"
 #include "access/table.h"
+#include "catalog/partition.h"
 #include "catalog/pg_class.h"
 #include "commands/tablecmds.h"
 #include "nodes/nodeFuncs.h"
@@ -113,6 +115,24 @@ adds_unstorable_column(const List *commands)
 	return false;
 }
 
+/* Another number of attributes changes the hash of each value, and the rows would stay in their parts. */
+static void
+refuse_if_hashed(Oid relid, const KlusterTypeUser *user)
+{
+	Oid whole = kluster_table_of_part(user->relid);
+	const char *name = get_attname(user->relid, user->column, false);
+	Relation table;
+
+	if (!OidIsValid(whole))
+		return;
+	table = table_open(whole, AccessShareLock);
+	if (has_partition_attrs(table,
+							bms_make_singleton(get_attnum(whole, name) - FirstLowInvalidHeapAttributeNumber),
+							NULL))
+		refuse(relid, psprintf("distribution column \"%s.%s\"", get_rel_name(whole), name));
+	table_close(table, AccessShareLock);
+}
+
 void
 kluster_check_row_type(Oid relid, const List *commands)
 {
@@ -120,6 +140,7 @@ kluster_check_row_type(Oid relid, const List *commands)
 	bool changes_type = kluster_has_command(commands, AT_AlterColumnType);
 	const KlusterTypeUser *user;
 	List *users;
+	const ListCell *cell;
 
 	if (!OidIsValid(type) || !(changes_type || kluster_has_command(commands, AT_AddColumn) ||
 							   kluster_has_command(commands, AT_DropColumn)))
@@ -131,6 +152,8 @@ kluster_check_row_type(Oid relid, const List *commands)
 	if (user != NULL)
 		refuse(relid, psprintf(changes_type ? "column \"%s.%s\"" : "a unique key on column \"%s.%s\"",
 							   get_rel_name(user->relid), get_attname(user->relid, user->column, false)));
+	foreach(cell, kluster_replaying() ? NIL : users)
+		refuse_if_hashed(relid, lfirst(cell));
 }
 
 void

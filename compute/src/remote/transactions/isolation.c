@@ -38,6 +38,7 @@ typedef enum Method
 typedef struct Isolation
 {
 	Method method;
+	int level;		  /* when the method was first chosen */
 	bool is_used;	  /* a statement has asked for a snapshot */
 	bool has_changed; /* rows */
 	bool is_fixed;	  /* the snapshots were imported */
@@ -68,7 +69,10 @@ choose(Method method)
 	static MemoryContextCallback end = {forget, NULL};
 
 	if (isolation.method == UNDECIDED)
+	{
 		MemoryContextRegisterResetCallback(TopTransactionContext, &end);
+		isolation.level = XactIsoLevel;
+	}
 	isolation.method = method;
 }
 
@@ -174,6 +178,13 @@ kluster_take_fixed_snapshots(void)
 	return isolation.method == SNAPSHOTS;
 }
 
+static void
+refuse_reset(void)
+{
+	ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("parameter \"transaction_isolation\" cannot be reset")));
+}
+
 void
 kluster_check_isolation_reset(const Node *statement)
 {
@@ -182,8 +193,7 @@ kluster_check_isolation_reset(const Node *statement)
 	if (isolation.method != UNDECIDED && IsA(statement, VariableSetStmt) &&
 		(set->kind == VAR_RESET || set->kind == VAR_SET_DEFAULT) &&
 		pg_strcasecmp(set->name, "transaction_isolation") == 0)
-		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("parameter \"transaction_isolation\" cannot be reset")));
+		refuse_reset();
 }
 
 /* An idle snapshot can be lost unnoticed, by a failover or a restart. */
@@ -483,6 +493,9 @@ for_commit(const void *argument)
 void
 kluster_finish_isolation(void)
 {
+	/* By set_config(), which would skip the proof. */
+	if (isolation.method != UNDECIDED && isolation.level == XACT_SERIALIZABLE && !IsolationIsSerializable())
+		refuse_reset();
 	if (isolation.method == SNAPSHOTS && IsolationIsSerializable() && isolation.has_changed)
 	{
 		kluster_each_connection(make_reader, NULL);
