@@ -5,7 +5,7 @@ import { pastTopology } from './events/past-topology.ts';
 import type { LeaderElector } from './leader-elector.ts';
 
 /** The services of the newest term. After its end they can only read. */
-export function newestServices(elector: LeaderElector): Services {
+export function newestServices(elector: LeaderElector): Services & Record<keyof Services, unknown> {
   const newest = (): Services => elector.term.services;
   return {
     get catalog() {
@@ -51,6 +51,9 @@ export function newestServices(elector: LeaderElector): Services {
       return newest().certificates;
     },
     answerPeer: (...call) => newest().answerPeer(...call),
+    get auditDays() {
+      return newest().auditDays;
+    },
     get targetsFile() {
       return newest().targetsFile;
     },

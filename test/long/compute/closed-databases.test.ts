@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
-import { scratchDirectory } from '../../support/scratch.ts';
+import { ownDirectory } from '../../support/scratch.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 
 const texts = Array.from({ length: 300 }, (_, at) => `c${String(at)} text DEFAULT 'text ${String(at)}'`);
@@ -37,7 +37,7 @@ test('closed templates get new shards and compute nodes, move, and are copied on
   await ground.done('create_backup_storage', {
     name: 'local',
     stype: 'LOCAL',
-    path: join(await scratchDirectory(), 'backups'),
+    path: join(await ownDirectory(), 'backups'),
   });
   await job('logical_backup', { db_table: 'mould.public.frame' });
   await job('add_shards', { shards: '1', nodes: '3' });
