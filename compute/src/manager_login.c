@@ -12,13 +12,13 @@
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
-#include "access/xact.h"
 #include "catalog/pg_database.h"
 #include "libpq/libpq-be.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
 #include "utils/catcache.h"
 #include "utils/fmgroids.h"
+#include "utils/memutils.h"
 #include "utils/syscache.h"
 
 #include "manager_login.h"
@@ -26,8 +26,6 @@
 /* How application_name begins, and that of logical backups. */
 #define OWN_NAME "kluster"
 #define OWN_DUMP "pg_dump of kluster"
-
-static bool has_changed_cache = false;
 
 bool
 kluster_is_manager(const Port *port)
@@ -60,16 +58,15 @@ closed_database(const char *name)
 
 /* GRANT would store the changed row. */
 static void
-restore_cache(XactEvent event, void *argument)
+restore_cache(void *argument)
 {
-	if (has_changed_cache)
-		CatalogCacheFlushCatalog(DatabaseRelationId);
-	has_changed_cache = false;
+	CatalogCacheFlushCatalog(DatabaseRelationId);
 }
 
 void
 kluster_enter_closed_database(const char *database)
 {
+	static MemoryContextCallback after_login = {restore_cache, NULL};
 	Oid closed = closed_database(database);
 	HeapTuple row;
 
@@ -78,8 +75,7 @@ kluster_enter_closed_database(const char *database)
 	row = SearchSysCache1(DATABASEOID, ObjectIdGetDatum(closed));
 	if (!HeapTupleIsValid(row))
 		return;
-	RegisterXactCallback(restore_cache, NULL);
-	has_changed_cache = true;
+	MemoryContextRegisterResetCallback(TopTransactionContext, &after_login);
 	((Form_pg_database) GETSTRUCT(row))->datallowconn = true;
 	ReleaseSysCache(row);
 }

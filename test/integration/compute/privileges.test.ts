@@ -178,6 +178,14 @@ test('its settings reach no other session of the cluster', async () => {
   await abc.query('DROP SCHEMA trap CASCADE');
 });
 
+test('the role that writes all data cannot reach a catalog through a view of the extension', async () => {
+  const session = await node.session();
+  await session.query('SET ROLE pg_write_all_data');
+  await expect(session.query('DELETE FROM kluster.pg_class WHERE false')).rejects.toMatchObject({
+    code: '42501',
+  });
+});
+
 const place = "shard '1', remote_database 'postgres_$$_theirs', remote_table 'secret'";
 
 test.for([

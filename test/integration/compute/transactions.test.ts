@@ -375,8 +375,7 @@ describe('secrets', () => {
     await session.query('SET ROLE pg_read_all_data');
     await expect(session.query('TABLE kluster.topology')).rejects.toMatchObject({ code: '42501' });
     await session.query('SET ROLE pg_write_all_data');
-    for (const table of ['sequences', 'pg_class WHERE false'])
-      await expect(session.query(`DELETE FROM kluster.${table}`)).rejects.toMatchObject({ code: '42501' });
+    await expect(session.query('DELETE FROM kluster.sequences')).rejects.toMatchObject({ code: '42501' });
   });
 
   it('a topology that is rolled back to a savepoint does not count', async () => {

@@ -1,8 +1,7 @@
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
-import { ownDirectory } from '../../support/scratch.ts';
+import { storagePath } from '../../support/scratch.ts';
 import { PairGround, patience } from '../../support/standby/local-pair.ts';
 
 const texts = Array.from({ length: 300 }, (_, at) => `c${String(at)} text DEFAULT 'text ${String(at)}'`);
@@ -37,7 +36,7 @@ test('closed templates get new shards and compute nodes, move, and are copied on
   await ground.done('create_backup_storage', {
     name: 'local',
     stype: 'LOCAL',
-    path: join(await ownDirectory(), 'backups'),
+    path: await storagePath(),
   });
   await job('logical_backup', { db_table: 'mould.public.frame' });
   await job('add_shards', { shards: '1', nodes: '3' });
