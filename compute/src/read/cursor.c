@@ -34,6 +34,14 @@
 #include "read/read_ahead.h"
 #include "read/scan.h"
 
+/* Has held a cursor before a function that it called has fetched from it. */
+typedef struct Lender
+{
+	KlusterSurroundings surroundings;
+	int depth;
+	struct Lender *outer;
+} Lender;
+
 typedef struct Cursor
 {
 	dlist_node link;
@@ -45,11 +53,11 @@ typedef struct Cursor
 	bool is_finished;
 	bool is_fetched;
 	KlusterSurroundings holder;
-	KlusterSurroundings lender; /* the holder before a function has fetched from it */
-	Oid role;					/* of the session, when the holder got it */
-	int depth;					/* of the holder */
-	KlusterReliance reliance;	/* of the rows that were read ahead */
-	KlusterReliance end;		/* of the fact that no further row follows them */
+	Lender *lender;
+	Oid role;				  /* of the session, when the holder got it */
+	int depth;				  /* of the holder */
+	KlusterReliance reliance; /* of the rows that were read ahead */
+	KlusterReliance end;	  /* of the fact that no further row follows them */
 	MemoryContextCallback forget;
 } Cursor;
 
@@ -90,7 +98,12 @@ hand_over(Cursor *cursor, KlusterSurroundings holder)
 	if (depth <= cursor->depth)
 		holder.level = Min(holder.level, cursor->holder.level);
 	else
-		cursor->lender = cursor->holder;
+	{
+		Lender *lender = MemoryContextAlloc(cursor->query->estate->es_query_cxt, sizeof(Lender));
+
+		*lender = (Lender){cursor->holder, cursor->depth, cursor->lender};
+		cursor->lender = lender;
+	}
 	cursor->depth = depth;
 	cursor->role = GetOuterUserId();
 	set_holder(cursor, holder);
@@ -137,7 +150,7 @@ note(QueryDesc *query, KlusterCalls calls)
 	cursor->query = query;
 	cursor->calls_stable = calls.stables > 0;
 	cursor->calls_volatile = calls.volatiles > 0;
-	cursor->holder = cursor->lender = kluster_surroundings();
+	cursor->holder = kluster_surroundings();
 	cursor->role = GetOuterUserId();
 	cursor->depth = depth;
 	dlist_push_tail(&cursors, &cursor->link);
@@ -323,11 +336,19 @@ kluster_fetch_cursor(const QueryDesc *query)
 
 /* When the function of its holder ends. Only a FETCH takes a cursor out of a restricted operation. */
 static KlusterSurroundings
-next_holder(const Cursor *cursor, FmgrHookEventType event)
+next_holder(Cursor *cursor, FmgrHookEventType event)
 {
+	Lender *lender = cursor->lender;
 	/* After an error, only the rollback brings the user of the caller back. */
-	KlusterSurroundings next = event == FHET_END ? kluster_surroundings() : cursor->lender;
+	KlusterSurroundings next = event == FHET_END ? kluster_surroundings()
+							   : lender != NULL	 ? lender->surroundings
+												 : cursor->holder;
 
+	if (lender != NULL && lender->depth == depth)
+	{
+		cursor->lender = lender->outer;
+		pfree(lender);
+	}
 	if ((cursor->holder.context & ~next.context & SECURITY_RESTRICTED_OPERATION) != 0)
 		return (KlusterSurroundings){cursor->holder.user, cursor->holder.context, next.level};
 	return next;

@@ -49,6 +49,46 @@ kluster_stored_column(const KlusterDeparse *deparse, Index table, AttrNumber att
 
 static void deparse_from(KlusterDeparse *deparse, RelOptInfo *from);
 
+static List *
+outer_join_conditions(RelOptInfo *from)
+{
+	const KlusterRel *rel = kluster_rel(from);
+
+	if (rel->table != NULL)
+		return NIL;
+	if (rel->type == JOIN_SEMI || rel->type == JOIN_ANTI)
+		return outer_join_conditions(rel->outer);
+	return list_concat(list_concat(outer_join_conditions(rel->outer), outer_join_conditions(rel->inner)),
+					   rel->type == JOIN_LEFT ? rel->on : NIL);
+}
+
+/* MySQL would check a condition in an index, and so before the others, which may be there to keep it from failing. */
+static char *
+pushdown_hints(const KlusterDeparse *deparse, RelOptInfo *from, const List *where)
+{
+	const List *conditions = list_concat(outer_join_conditions(from), where);
+	StringInfo hints = makeStringInfo();
+	Relids tables = NULL;
+	const ListCell *cell;
+
+	foreach(cell, list_length(conditions) > 1 ? conditions : NIL)
+	{
+		Expr *condition =
+			IsA(lfirst(cell), RestrictInfo) ? lfirst_node(RestrictInfo, cell)->clause : lfirst(cell);
+
+		if (kluster_may_fail(deparse->own, condition))
+			tables = bms_join(tables, pull_varnos(deparse->root, (Node *) condition));
+	}
+	tables = bms_int_members(tables, kluster_rel(from)->own);
+	for (int table = -1; (table = bms_next_member(tables, table)) >= 0;)
+	{
+		appendStringInfoString(hints, "NO_ICP(");
+		kluster_append_alias(hints, table);
+		appendStringInfoString(hints, ") ");
+	}
+	return hints->data;
+}
+
 /*
  * Appends the semi and anti joins that decide which rows a relation has. Returns the prefix for a further condition.
  *
@@ -76,8 +116,9 @@ deparse_tests(KlusterDeparse *deparse, const char *prefix, RelOptInfo *from, Rel
 		return prefix;
 	inner.own = bms_union(deparse->own, rel->inner->relids);
 	awaited = ordered == NULL ? NIL : kluster_columns_before(ordered, rel->inner);
-	appendStringInfo(sql, "%s%s%sEXISTS (SELECT /*+ SUBQUERY(INTOEXISTS) */ 1 FROM ", prefix,
-					 awaited == NIL ? "" : "COALESCE(", rel->type == JOIN_ANTI ? "NOT " : "");
+	appendStringInfo(sql, "%s%s%sEXISTS (SELECT /*+ SUBQUERY(INTOEXISTS) %s*/ 1 FROM ", prefix,
+					 awaited == NIL ? "" : "COALESCE(", rel->type == JOIN_ANTI ? "NOT " : "",
+					 pushdown_hints(&inner, rel->inner, rel->on));
 	deparse_from(&inner, rel->inner);
 	kluster_deparse_conditions(&inner, " WHERE ", rel->on);
 	foreach(cell, awaited)
@@ -236,37 +277,13 @@ buffer_hint(const KlusterSelect *select)
 	return sorts_by_long_value(select) ? "SET_VAR(sort_buffer_size = 32M) " : "";
 }
 
-/* MySQL would check a condition in an index, and so before the others, which may be there to keep it from failing. */
-static void
-append_pushdown_hints(StringInfo hints, const KlusterDeparse *deparse, const KlusterSelect *select)
-{
-	Relids tables = NULL;
-	const ListCell *cell;
-
-	foreach(cell, list_length(select->where) > 1 ? select->where : NIL)
-	{
-		Expr *condition =
-			IsA(lfirst(cell), RestrictInfo) ? lfirst_node(RestrictInfo, cell)->clause : lfirst(cell);
-
-		if (kluster_may_fail(deparse->own, condition))
-			tables = bms_join(tables, pull_varnos(deparse->root, (Node *) condition));
-	}
-	tables = bms_int_members(tables, kluster_rel(select->from)->own);
-	for (int table = -1; (table = bms_next_member(tables, table)) >= 0;)
-	{
-		appendStringInfoString(hints, "NO_ICP(");
-		kluster_append_alias(hints, table);
-		appendStringInfoString(hints, ") ");
-	}
-}
-
 static const char *
 select_keyword(const KlusterDeparse *deparse, const KlusterSelect *select)
 {
 	StringInfo hints = makeStringInfo();
 
 	appendStringInfoString(hints, buffer_hint(select));
-	append_pushdown_hints(hints, deparse, select);
+	appendStringInfoString(hints, pushdown_hints(deparse, select->from, select->where));
 	if (select->hint != NULL)
 		appendStringInfo(hints, "%s ", select->hint);
 	return hints->len == 0 ? "SELECT " : psprintf("SELECT /*+ %s*/ ", hints->data);

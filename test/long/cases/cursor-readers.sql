@@ -234,3 +234,14 @@ begin
 select renew()
 insert into note values (1)
 commit
+
+-- case: cursor-returns-through-two-failed-functions
+create role m59_c; grant m59_c to current_user; grant all on schema public to m59_c; create table note (n int)
+create function who(i int) returns bool language plpgsql stable as $$ begin return current_user = 'm59_c'; end $$
+create function below(c refcursor) returns void language plpgsql set work_mem = '5MB' as $$ begin move c; raise division_by_zero; end $$
+create function above(c refcursor) returns void language plpgsql security definer as $$ begin move c; perform below(c); end $$; alter function above owner to m59_c
+begin; declare c no scroll cursor for select who(g) from generate_series(1, 4) g
+do $$ begin perform above('c'); exception when division_by_zero then null; end $$
+insert into note values (1)
+fetch all c
+commit

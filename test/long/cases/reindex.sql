@@ -145,3 +145,17 @@ create table t (id int primary key, exclude using gist (f(id) with &&)); insert 
 set app.mark = 'kept'
 reindex table t
 show app.mark
+
+-- case: owner-lacks-usage-of-function-schema
+create role m59_a; grant m59_a to current_user; grant all on schema public to m59_a; create schema util
+create function util.span(int) returns int4range language plpgsql immutable as $$ begin return int4range($1, $1 + 1); end $$
+create table t (id int primary key); insert into t values (1), (3); alter table t owner to m59_a
+alter table t add exclude using gist (util.span(id) with &&)
+reindex table t
+
+-- case: owner-lacks-usage-of-table-schema
+create role m59_b; grant m59_b to current_user; create schema s; grant create on schema s to m59_b
+create table s.t (id int primary key, v int); insert into s.t values (1, 1), (3, 3)
+K: alter table s.t set (distribute_by = id, partitions = 2)
+alter table s.t owner to m59_b
+create unique index on s.t (v)

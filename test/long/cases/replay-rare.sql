@@ -309,3 +309,9 @@ B: create view later as select 1
 create temp table w (a int); create index w_a on w (a)
 alter index w_a depends on extension plpgsql
 B: create view later as select 1
+
+-- case: materialized-view-after-setting-was-reset
+set standard_conforming_strings = off
+reset standard_conforming_strings
+create materialized view m as select E'a\nb'::text as x
+create materialized view n as select '1' ~ '\d' as x

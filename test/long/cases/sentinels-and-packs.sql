@@ -637,3 +637,12 @@ do $$ begin execute (select 'create table t (id int primary key, ' || string_agg
 insert into t (id) values (1), (2)
 do $$ begin execute (select 'alter table t ' || string_agg(replace('drop c#, alter d# type varchar(1000)', '#', g::text), ', ' order by g) || '' from generate_series(1, 11) g); end $$
 B: select id, md5(t::text) from t order by id
+
+-- case: guard-in-outer-join
+create table m (id int primary key, k int, g int, s text); insert into m select i, i, 1, 'a' from generate_series(8, 900) i; insert into m values (7, 7, 9, 'z'); create index on m (k); analyze m
+create table o (id int primary key, k int); insert into o values (1, 7), (2, 8); analyze o
+K: alter table m set (shard = all)
+select o.id, m.s from o left join m on m.k = o.k and m.g < 5 and 14 / (m.k - 7) > 1
+select o.id, m.s from o left join m on m.k between 5 and 9 and m.g < 5 and 14 / (m.k - 7) > 1
+select id from o where not exists (select from m where m.k = o.k and m.g < 5 and 14 / (m.k - 7) > 1)
+select id from o where exists (select from m where m.k = o.k and m.g < 5 and 14 / (m.k - 7) > 1)

@@ -154,7 +154,7 @@ kluster_check_exclusion(Oid relid, Oid index_oid)
 	Oid *operators;
 	Oid *functions;
 	uint16 *strategies;
-	KlusterElevation owner = kluster_act_as(relation->rd_rel->relowner);
+	KlusterElevation owner = kluster_begin_index_queries();
 
 	RelationGetExclusionInfo(index, &operators, &functions, &strategies);
 	initStringInfo(&search);

@@ -129,7 +129,7 @@ check_rows(Relation index, LOCKMODE mode)
 {
 	Relation table = table_open(index->rd_index->indrelid, AccessShareLock);
 	TupleTableSlot *key = MakeSingleTupleTableSlot(kluster_index_row_type(table, index), &TTSOpsHeapTuple);
-	KlusterElevation owner = kluster_act_as(table->rd_rel->relowner);
+	KlusterElevation owner = kluster_begin_index_queries();
 	bool found = find_duplicate(table, index, mode, key);
 
 	kluster_end_elevation(&owner);
@@ -172,7 +172,7 @@ compute_entries(Oid oid)
 
 	if (condition == NULL || kluster_is_new_and_empty(kluster_read_place(relid)))
 		return;
-	owner = kluster_act_as(kluster_owner_of(relid));
+	owner = kluster_begin_index_queries();
 	(void) kluster_read_as_owner(relid, psprintf("SELECT 1 FROM ONLY %s", kluster_quoted_name(relid)),
 								 condition, NULL);
 	kluster_end_elevation(&owner);

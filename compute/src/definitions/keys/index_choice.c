@@ -257,7 +257,7 @@ compute_expressions(Oid oid)
 		(Expr *) makeConst(INT4OID, -1, InvalidOid, sizeof(int32), Int32GetDatum(0), false, true);
 	never->arg = (Expr *) choice;
 	never->nulltesttype = IS_NULL;
-	owner = kluster_act_as(index->rd_rel->relowner);
+	owner = kluster_begin_index_queries();
 	(void) kluster_read_as_owner(index->rd_index->indrelid,
 								 psprintf("SELECT FROM ONLY %s",
 										  kluster_quoted_name(index->rd_index->indrelid)),

@@ -11,6 +11,7 @@
 #include "libpq/crypt.h"
 #include "nodes/makefuncs.h"
 #include "nodes/parsenodes.h"
+#include "parser/analyze.h"
 #include "parser/parser.h"
 #include "tcop/cmdtag.h"
 #include "tcop/utility.h"
@@ -224,13 +225,19 @@ without_password(Node *statement, char *text, int offset)
 static bool
 reads_the_same(const Node *statement, const char *text)
 {
+	bool is_analysed = IsA(statement, CreateTableAsStmt);
 	List *statements;
+	RawStmt *raw;
 
-	/* These are analysed already. The log gets the text only of a materialized view. */
-	if (IsA(statement, CreateTableAsStmt))
-		return ((const CreateTableAsStmt *) statement)->objtype != OBJECT_MATVIEW;
+	/* The log gets another text. */
+	if (is_analysed && ((const CreateTableAsStmt *) statement)->objtype != OBJECT_MATVIEW)
+		return true;
 	statements = raw_parser(text, RAW_PARSE_DEFAULT);
-	return list_length(statements) == 1 && equal(linitial_node(RawStmt, statements)->stmt, statement);
+	if (list_length(statements) != 1)
+		return false;
+	raw = linitial(statements);
+	return equal(is_analysed ? parse_analyze_fixedparams(raw, text, NULL, 0, NULL)->utilityStmt : raw->stmt,
+				 statement);
 }
 
 /* The other nodes parse the text with the present settings, and check no rights. So a part of a string must not become SQL there. */

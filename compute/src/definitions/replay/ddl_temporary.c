@@ -115,11 +115,8 @@ check_type_names(const List *names)
 	{
 		const TypeName *type = lfirst(cell);
 
-		if (type == NULL || !IsA(type, TypeName) || type->names == NIL)
-			continue;
-		if (type->pct_type
-				? names_temporary_relation(list_copy_head(type->names, list_length(type->names) - 1))
-				: is_temporary_type(type->names))
+		if (type != NULL && IsA(type, TypeName) && type->names != NIL && !type->pct_type &&
+			is_temporary_type(type->names))
 			refuse_name(psprintf("the temporary type %s", TypeNameToString(type)));
 	}
 }
@@ -369,20 +366,6 @@ check_like(const TableLikeClause *like)
 				 errdetail("Other compute nodes do not have this table."), errhint("Leave INCLUDING out.")));
 }
 
-/* %TYPE records no dependency, which would be refused afterwards. */
-static void
-check_signature(const CreateFunctionStmt *function)
-{
-	List *types = function->returnType == NULL ? NIL : list_make1(function->returnType);
-	const ListCell *cell;
-
-	foreach(cell, function->parameters)
-		types = lappend(types, lfirst_node(FunctionParameter, cell)->argType);
-	foreach(cell, types)
-		if (lfirst_node(TypeName, cell)->pct_type)
-			check_type_names(list_make1(lfirst(cell)));
-}
-
 static bool
 installs_as_temporary(const CreateExtensionStmt *extension)
 {
@@ -400,8 +383,6 @@ kluster_check_temporary_sources(Node *statement)
 {
 	ListCell *cell;
 
-	if (IsA(statement, CreateFunctionStmt))
-		check_signature(castNode(CreateFunctionStmt, statement));
 	if (IsA(statement, CreateExtensionStmt) ? installs_as_temporary(castNode(CreateExtensionStmt, statement))
 											: IsA(statement, CreateForeignTableStmt) &&
 												  becomes_temporary(((CreateStmt *) statement)->relation))

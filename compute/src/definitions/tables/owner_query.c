@@ -41,6 +41,24 @@ kluster_become_owner(Oid relid)
 	SetUserIdAndSecContext(user, context);
 }
 
+KlusterElevation
+kluster_begin_index_queries(void)
+{
+	return kluster_act_as(GetUserId());
+}
+
+/* Only after the names are resolved, because the owner may lack the privileges for their schemas. */
+static void
+become_owner_if_restricted(Oid relid)
+{
+	Oid user;
+	int context;
+
+	GetUserIdAndSecContext(&user, &context);
+	if (InSecurityRestrictedOperation())
+		SetUserIdAndSecContext(kluster_owner_of(relid), context & ~SECURITY_NOFORCE_RLS);
+}
+
 static bool
 waive_privileges(Node *node, void *relid)
 {
@@ -66,6 +84,7 @@ plan_for_all_rows(Oid relid, const char *sql, Expr *filter)
 	if (filter != NULL)
 		query->jointree->quals = make_and_qual(query->jointree->quals, (Node *) copyObject(filter));
 	(void) waive_privileges((Node *) query, &relid);
+	become_owner_if_restricted(relid);
 	return standard_planner(query, sql, 0, NULL);
 }
 
