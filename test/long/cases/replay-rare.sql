@@ -315,3 +315,37 @@ set standard_conforming_strings = off
 reset standard_conforming_strings
 create materialized view m as select E'a\nb'::text as x
 create materialized view n as select '1' ~ '\d' as x
+
+-- case: temporary-objects-within-constants
+create table t (id int primary key, n int); create type pair as (n int, r regclass[]); create domain names as regclass[]; create type span as range (subtype = regclass); create function noop() returns trigger language plpgsql as 'begin return new; end'
+create temp table w (a int primary key); create function pg_temp.f() returns int language sql as 'select 1'
+K: do $$ begin create view v as select (select cardinality('{w}'::regclass[])); assert false; exception when feature_not_supported then end $$
+K: do $$ begin create materialized view v as select cardinality('{w}'::regclass[]); assert false; exception when feature_not_supported then end $$
+K: do $$ begin create view v as select '{t,null,w_pkey}'::names::text; assert false; exception when feature_not_supported then end $$
+K: do $$ begin create view v as select '{"(1,{w})"}'::pair[]::text; assert false; exception when feature_not_supported then end $$
+K: do $$ begin create view v as select '{[w,)}'::span_multirange::text; assert false; exception when feature_not_supported then end $$
+K: do $$ begin create view v as select '{w[]}'::regtype[]::text; assert false; exception when feature_not_supported then end $$
+K: do $$ begin create view v as select '{pg_temp.f()}'::regprocedure[]::text; assert false; exception when feature_not_supported then end $$
+K: do $$ begin alter table t alter n set default cardinality('{w}'::regclass[]); assert false; exception when feature_not_supported then end $$
+K: do $$ begin alter table t add m int default cardinality('{w}'::regclass[]); assert false; exception when feature_not_supported then end $$
+K: do $$ begin alter table t add check (n > cardinality('{w}'::regclass[])); assert false; exception when feature_not_supported then end $$
+K: do $$ begin create index on t (n) where n > cardinality('{w}'::regclass[]); assert false; exception when feature_not_supported then end $$
+K: do $$ begin create policy p on t using (n > cardinality('{w}'::regclass[])); assert false; exception when feature_not_supported then end $$
+K: do $$ begin create trigger g before insert on t for each row when (new.n > cardinality('{w}'::regclass[])) execute function noop(); assert false; exception when feature_not_supported then end $$
+K: do $$ begin create statistics s on (n + cardinality('{w}'::regclass[])) from t; assert false; exception when feature_not_supported then end $$
+K: do $$ begin create domain d int default cardinality('{w}'::regclass[]); assert false; exception when feature_not_supported then end $$
+K: do $$ begin create function g() returns int return cardinality('{w}'::regclass[]); assert false; exception when feature_not_supported then end $$
+K: do $$ begin create function g(n int = cardinality('{w}'::regclass[])) returns int return n; assert false; exception when feature_not_supported then end $$
+K: do $$ begin create table p (n int) partition by list ((n + cardinality('{w}'::regclass[]))); assert false; exception when feature_not_supported then end $$
+K: do $$ begin create aggregate a (regclass) (sfunc = array_append, stype = regclass[], initcond = '{w}'); assert false; exception when feature_not_supported then end $$
+create temp view own as select cardinality('{w}'::regclass[]); create view kept as select '{t}'::regclass[]::text; create table counted as select cardinality('{w}'::regclass[]) as n
+create table p (n int) partition by range (n); create table p1 partition of p for values from (minvalue) to (cardinality('{w}'::regclass[]))
+alter table t alter n type bigint using cardinality('{w}'::regclass[])
+B: select * from kept, counted; insert into p values (0)
+
+-- case: only-distributed-after-setting-was-reset
+create table t (id int primary key, v text)
+K: alter table t set (distribute_by = id, partitions = 2)
+set standard_conforming_strings = off
+reset standard_conforming_strings
+alter table only t add check (v ~ '\d')

@@ -18,6 +18,7 @@
 
 #include "base/compat.h"
 #include "definitions/replay/ddl_temporary.h"
+#include "definitions/replay/named_in_constants.h"
 
 #define TEMPORARY_SCHEMA "pg_temp"
 
@@ -426,11 +427,8 @@ dependent(Form_pg_depend dependency)
 }
 
 static void
-refuse_dependency(Form_pg_depend dependency)
+refuse_dependency(ObjectAddress permanent, ObjectAddress temporary)
 {
-	ObjectAddress permanent = dependent(dependency);
-	ObjectAddress temporary = {dependency->refclassid, dependency->refobjid, 0};
-
 	ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					errmsg("%s cannot depend on temporary %s", getObjectDescription(&permanent, false),
 						   getObjectDescription(&temporary, false)),
@@ -438,20 +436,15 @@ refuse_dependency(Form_pg_depend dependency)
 					errhint("Create both objects in the schema pg_temp, or none of them.")));
 }
 
-void
-kluster_check_temporary_dependents(void)
+/* The objects in the schema, and their parts. `uses`: gets the rows of pg_depend by which any object needs one of them. */
+static ObjectAddresses *
+temporary_objects(List **uses)
 {
-	Relation catalog;
-	ObjectAddresses *temporary;
-	List *members; /* the objects in the schema, and their parts */
-	List *uses = NIL;
+	Relation catalog = table_open(DependRelationId, AccessShareLock);
+	ObjectAddresses *temporary = new_object_addresses();
+	List *members = dependents_of(catalog, NamespaceRelationId, own_schema());
 	ListCell *cell;
 
-	if (!OidIsValid(own_schema()))
-		return;
-	catalog = table_open(DependRelationId, AccessShareLock);
-	temporary = new_object_addresses();
-	members = dependents_of(catalog, NamespaceRelationId, own_schema());
 	for (int i = 0; i < list_length(members); i++)
 	{
 		ObjectAddress member = dependent(list_nth(members, i));
@@ -462,17 +455,48 @@ kluster_check_temporary_dependents(void)
 		foreach(cell, dependents_of(catalog, member.classId, member.objectId))
 		{
 			if (((Form_pg_depend) lfirst(cell))->deptype == DEPENDENCY_NORMAL)
-				uses = lappend(uses, lfirst(cell));
+				*uses = lappend(*uses, lfirst(cell));
 			else
 				members = lappend(members, lfirst(cell));
 		}
 	}
 	table_close(catalog, AccessShareLock);
+	return temporary;
+}
+
+void
+kluster_check_temporary_dependents(void)
+{
+	List *uses = NIL;
+	const ObjectAddresses *temporary = OidIsValid(own_schema()) ? temporary_objects(&uses) : NULL;
+	ListCell *cell;
+
 	foreach(cell, uses)
 	{
-		ObjectAddress user = dependent(lfirst(cell));
+		Form_pg_depend use = lfirst(cell);
+		ObjectAddress user = dependent(use);
 
 		if (!object_address_present(&user, temporary))
-			refuse_dependency(lfirst(cell));
+			refuse_dependency(user, (ObjectAddress){use->refclassid, use->refobjid, 0});
+	}
+}
+
+void
+kluster_check_temporary_constants(const Node *statement, ObjectAddress definition)
+{
+	List *named =
+		OidIsValid(own_schema()) ? kluster_named_in_constants(&definition, IsA(statement, DefineStmt)) : NIL;
+	List *uses = NIL;
+	const ObjectAddresses *temporary = named == NIL ? NULL : temporary_objects(&uses);
+	ListCell *cell;
+
+	foreach(cell, named)
+	{
+		const ObjectAddress *object = lfirst(cell);
+
+		if (object->classId == NamespaceRelationId ? isTempOrTempToastNamespace(object->objectId)
+												   : object_address_present(object, temporary) &&
+														 !object_address_present(&definition, temporary))
+			refuse_dependency(definition, *object);
 	}
 }

@@ -8,6 +8,7 @@
 
 #include "postgres.h"
 
+#include "catalog/objectaddress.h"
 #include "nodes/parsenodes.h"
 
 extern bool kluster_is_temporary_relation(const RangeVar *name);
@@ -20,5 +21,8 @@ extern void kluster_check_temporary_sources(Node *statement);
 
 /* After a logged statement: raises an error if a permanent object depends on a temporary one. */
 extern void kluster_check_temporary_dependents(void);
+
+/* The same for the constants of an object that the statement has created or changed (named_in_constants.h). */
+extern void kluster_check_temporary_constants(const Node *statement, ObjectAddress definition);
 
 #endif

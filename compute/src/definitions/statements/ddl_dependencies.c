@@ -32,6 +32,7 @@
 #include "definitions/log/ddl_turn.h"
 #include "definitions/log/ddl_work.h"
 #include "definitions/replay/concurrent_ddl.h"
+#include "definitions/replay/ddl_temporary.h"
 #include "definitions/statements/ddl_dependencies.h"
 
 /* Of ObjectAddress, in `context`; that is NULL outside of a statement. */
@@ -230,13 +231,19 @@ lock_qualities(const ObjectAddress *dependent, Form_pg_depend dependency)
 		keep_immutable(dependency->refobjid);
 }
 
+/* PostgreSQL reports a default by its column. */
+static Oid
+oid_of(const ObjectAddress *dependent)
+{
+	return dependent->classId == AttrDefaultRelationId
+			   ? GetAttrDefaultOid(dependent->objectId, (AttrNumber) dependent->objectSubId)
+			   : dependent->objectId;
+}
+
 static void
 lock_for(Relation catalog, const ObjectAddress *dependent, const char *source)
 {
-	/* PostgreSQL reports a default by its column. */
-	Oid object = dependent->classId == AttrDefaultRelationId
-					 ? GetAttrDefaultOid(dependent->objectId, (AttrNumber) dependent->objectSubId)
-					 : dependent->objectId;
+	Oid object = oid_of(dependent);
 	ScanKeyData keys[2];
 	SysScanDesc scan;
 	HeapTuple row;
@@ -311,6 +318,9 @@ kluster_lock_dependencies(const Node *statement, KlusterLogEntry *entry)
 		const ObjectAddress *dependent = lfirst(cell);
 
 		lock_for(catalog, dependent, entry->source);
+		if (!kluster_replaying())
+			kluster_check_temporary_constants(statement,
+											  (ObjectAddress){dependent->classId, oid_of(dependent), 0});
 		if (dependent->classId == ProcedureRelationId && may_change_function(statement) &&
 			func_volatile(dependent->objectId) != PROVOLATILE_IMMUTABLE)
 			lock_immutability(dependent->objectId, AccessExclusiveLock);
