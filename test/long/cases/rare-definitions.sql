@@ -114,3 +114,10 @@ insert into t (id) values (4) returning a
 create table t(id int primary key)
 select type, identity from pg_identify_object('pg_class'::regclass, 't'::regclass, 0)
 select pg_describe_object('pg_class'::regclass, 't'::regclass, 1)
+
+-- case: check-of-domain-in-refresh-keeps-its-role
+create role keeper; grant keeper to current_user; grant all on schema public to keeper
+create domain d int; create table t (id int primary key, n d); insert into t values (1, 1); alter table t owner to keeper
+create function work() returns int language plpgsql as $$ begin alter domain public.d add check (value > 0 and current_user <> 'keeper'); return 1; end $$
+create materialized view m as select work() with no data
+refresh materialized view m

@@ -159,3 +159,26 @@ create table s.t (id int primary key, v int); insert into s.t values (1, 1), (3,
 K: alter table s.t set (distribute_by = id, partitions = 2)
 alter table s.t owner to m59_b
 create unique index on s.t (v)
+
+-- case: concurrent-reindex-checks-global-key
+create function canon(text) returns text language plpgsql immutable as $$ begin return $1; end $$
+create table t (id int primary key, v text); insert into t values (1, 'Ann'), (3, 'ann'); create unique index u on t (canon(v))
+K: alter table t set (distribute_by = id, partitions = 2)
+set default_transaction_isolation = serializable
+reindex table concurrently t
+show transaction_isolation; reset default_transaction_isolation
+-- Only a check that lets others write finds the duplicate.
+create or replace function canon(text) returns text language plpgsql immutable as $$ begin return case when exists (select from pg_locks where pid = pg_backend_pid() and relation = 'public.t'::regclass and mode in ('ShareLock', 'AccessExclusiveLock')) then $1 else lower($1) end; end $$
+reindex index concurrently u
+create or replace function canon(text) returns text language plpgsql immutable as $$ begin return lower($1); end $$
+reindex index concurrently u
+delete from t where id = 3
+reindex index concurrently u
+B: insert into t values (5, 'ANN')
+
+-- case: check-of-global-key-keeps-forced-policies
+create table hidden (n int); insert into hidden values (1); alter table hidden enable row level security, force row level security
+create function f(int) returns int language plpgsql immutable as $$ begin if exists (select from public.hidden) then raise 'sees a hidden row'; end if; return $1; end $$
+create table t (id int primary key, n int); insert into t values (1, 1), (3, 3)
+K: alter table t set (distribute_by = id, partitions = 2)
+create unique index on t (f(n))

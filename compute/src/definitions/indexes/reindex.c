@@ -28,8 +28,11 @@
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
+#include "utils/guc.h"
 #include "utils/lsyscache.h"
+#include "utils/memutils.h"
 #include "utils/rel.h"
+#include "utils/snapmgr.h"
 
 #include "base/compat.h"
 #include "base/relation_facts.h"
@@ -266,9 +269,9 @@ kluster_renews_indexes(Oid relid, const ReindexStmt *statement)
 	return is_view(relid) || (renews && kluster_may_add_columns());
 }
 
-/* Also the earlier and outdated indexes that the statement does not name: the rows are written anyway. `global_keys`: gets those to check. */
+/* Also the earlier and outdated indexes that the statement does not name: the rows are written anyway. */
 static void
-renew_table(Oid relid, const ReindexStmt *statement, List **global_keys)
+renew_table(Oid relid, const ReindexStmt *statement)
 {
 	ListCell *cell;
 
@@ -276,13 +279,50 @@ renew_table(Oid relid, const ReindexStmt *statement, List **global_keys)
 	foreach(cell, indexes_to_renew(relid, statement))
 	{
 		kluster_choose_index_columns(lfirst_oid(cell));
-		if (!has_replaceable_parts(lfirst_oid(cell)))
-			continue;
-		if (OidIsValid(kluster_global_index(lfirst_oid(cell))))
-			*global_keys = list_append_unique_oid(*global_keys, kluster_global_index(lfirst_oid(cell)));
-		else if (is_exclusion(lfirst_oid(cell)))
-			kluster_check_exclusion(relid, lfirst_oid(cell));
+		if (has_replaceable_parts(lfirst_oid(cell)) && is_exclusion(lfirst_oid(cell)) &&
+			!OidIsValid(kluster_global_index(lfirst_oid(cell))))
+			kluster_check_exclusion(relid, lfirst_oid(cell), ShareLock);
 	}
+}
+
+/* Those of the statement whose functions may have changed. The caller has locked the tables. */
+static List *
+global_keys_to_check(Oid relid, const ReindexStmt *statement)
+{
+	List *keys = NIL;
+	ListCell *table;
+	ListCell *cell;
+
+	foreach(table, kluster_replaying() ? NIL : tables_of(relid, NoLock))
+		foreach(cell, indexes_to_renew(lfirst_oid(table), statement))
+			if (has_replaceable_parts(lfirst_oid(cell)) && OidIsValid(kluster_global_index(lfirst_oid(cell))))
+				keys = list_append_unique_oid(keys, kluster_global_index(lfirst_oid(cell)));
+	return keys;
+}
+
+void
+kluster_finish_concurrent_renewal(Oid relid, const ReindexStmt *statement)
+{
+	MemoryContext caller = MemoryContextSwitchTo(PortalContext);
+	List *keys = global_keys_to_check(relid, statement);
+	ListCell *cell;
+
+	MemoryContextSwitchTo(caller);
+	foreach(cell, keys)
+		if (!get_index_isvalid(lfirst_oid(cell)))
+			keys = foreach_delete_current(keys, cell);
+	if (keys == NIL)
+		return;
+	if (ActiveSnapshotSet())
+		PopActiveSnapshot();
+	CommitTransactionCommand();
+	StartTransactionCommand();
+	/* Reads at a higher default level can take locks. */
+	SetConfigOption("transaction_isolation", "read committed", PGC_USERSET, PGC_S_SESSION);
+	PushActiveSnapshot(GetTransactionSnapshot());
+	foreach(cell, keys)
+		kluster_check_key_now(lfirst_oid(cell), AccessShareLock);
+	PopActiveSnapshot();
 }
 
 /* The entry says which indexes are renewed, because this server may have another version of a collation. */
@@ -301,7 +341,6 @@ void
 kluster_renew_indexes(Oid relid, Node *statement)
 {
 	List *known = NIL;
-	List *global_keys = NIL;
 	ListCell *cell;
 
 	if (is_view(relid))
@@ -319,13 +358,14 @@ kluster_renew_indexes(Oid relid, Node *statement)
 		else if (has_to_renew(lfirst_oid(cell), statement))
 		{
 			known = lappend(known, linitial(kluster_known_of_rows(lfirst_oid(cell))));
-			renew_table(lfirst_oid(cell), castNode(ReindexStmt, statement), &global_keys);
+			renew_table(lfirst_oid(cell), castNode(ReindexStmt, statement));
 			kluster_upgrade_overflows(lfirst_oid(cell), kluster_reindexes_concurrently(statement));
 		}
 		kluster_review_keys(lfirst_oid(cell));
 	}
-	foreach(cell, global_keys)
-		kluster_recheck_global_key(lfirst_oid(cell));
+	if (!kluster_reindexes_concurrently(statement))
+		foreach(cell, global_keys_to_check(relid, castNode(ReindexStmt, statement)))
+			kluster_recheck_global_key(lfirst_oid(cell));
 	if (!kluster_replaying())
 		kluster_rewrite_tables(known);
 }

@@ -15,7 +15,6 @@
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
-#include "base/elevation.h"
 #include "base/relation_facts.h"
 #include "definitions/keys/ddl_exclusion.h"
 #include "definitions/keys/ddl_unique.h"
@@ -146,7 +145,7 @@ kluster_numbered_rows_text(Relation index)
 
 /* Numbers the rows, and compares each with all later ones. */
 void
-kluster_check_exclusion(Oid relid, Oid index_oid)
+kluster_check_exclusion(Oid relid, Oid index_oid, LOCKMODE mode)
 {
 	Relation relation = table_open(relid, AccessShareLock);
 	Relation index = index_open(index_oid, AccessShareLock);
@@ -154,7 +153,6 @@ kluster_check_exclusion(Oid relid, Oid index_oid)
 	Oid *operators;
 	Oid *functions;
 	uint16 *strategies;
-	KlusterElevation owner = kluster_begin_index_queries();
 
 	RelationGetExclusionInfo(index, &operators, &functions, &strategies);
 	initStringInfo(&search);
@@ -166,14 +164,13 @@ kluster_check_exclusion(Oid relid, Oid index_oid)
 	if (relation->rd_rel->relkind == RELKIND_PARTITIONED_TABLE
 			? kluster_find_in_partitions(relid,
 										 psprintf("%s%s", kluster_numbered_rows_text(index), search.data),
-										 ShareLock, NULL)
+										 mode, NULL)
 			: kluster_finds_rows(relid, kluster_numbered_rows_text(index), search.data))
 		ereport(ERROR,
 				(errcode(ERRCODE_EXCLUSION_VIOLATION),
 				 errmsg("could not create exclusion constraint \"%s\"", RelationGetRelationName(index)),
 				 errdetail("Rows of the table conflict with each other."),
 				 errtableconstraint(relation, RelationGetRelationName(index))));
-	kluster_end_elevation(&owner);
 	index_close(index, AccessShareLock);
 	table_close(relation, AccessShareLock);
 }

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "access/genam.h"
+#include "access/relation.h"
 #include "access/stratnum.h"
 #include "access/table.h"
 #include "access/xact.h"
@@ -15,7 +16,6 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
-#include "base/elevation.h"
 #include "base/relation_facts.h"
 #include "cluster/locks/table_locks.h"
 #include "constraints/conflict_check.h"
@@ -108,7 +108,7 @@ kluster_find_in_partitions(Oid relid, const char *sql, LOCKMODE mode, TupleTable
 	/* After an error the rollback restores it. */
 	GetUserIdAndSecContext(&user, &context);
 	SetUserIdAndSecContext(user, context | SECURITY_NOFORCE_RLS);
-	found = kluster_read_as_owner(relid, sql, NULL, key) > 0;
+	found = kluster_read_as_owner(relid, KLUSTER_FOR_INDEX, sql, NULL, key) > 0;
 	SetUserIdAndSecContext(user, context);
 	return found;
 }
@@ -129,10 +129,8 @@ check_rows(Relation index, LOCKMODE mode)
 {
 	Relation table = table_open(index->rd_index->indrelid, AccessShareLock);
 	TupleTableSlot *key = MakeSingleTupleTableSlot(kluster_index_row_type(table, index), &TTSOpsHeapTuple);
-	KlusterElevation owner = kluster_begin_index_queries();
 	bool found = find_duplicate(table, index, mode, key);
 
-	kluster_end_elevation(&owner);
 	if (found)
 	{
 		slot_getallattrs(key);
@@ -143,23 +141,32 @@ check_rows(Relation index, LOCKMODE mode)
 	table_close(table, AccessShareLock);
 }
 
+void
+kluster_check_key_now(Oid oid, LOCKMODE mode)
+{
+	Oid relid = IndexGetRelation(oid, true);
+	Relation index;
+
+	/* It may have been dropped again. */
+	if (!OidIsValid(relid))
+		return;
+	LockRelationOid(relid, mode);
+	kluster_spread_locks();
+	index = try_relation_open(oid, AccessShareLock);
+	if (index == NULL)
+		return;
+	if (index->rd_index->indisexclusion)
+		kluster_check_exclusion(relid, oid, mode);
+	else
+		check_rows(index, mode);
+	relation_close(index, AccessShareLock);
+}
+
+/* This lock also for CONCURRENTLY, because writers who do not know the index would not check it. */
 static void
 check_index(Oid oid)
 {
-	Relation index;
-
-	/* The statement may have dropped it again. */
-	if (get_rel_name(oid) == NULL)
-		return;
-	/* Also for CONCURRENTLY, because writers who do not know the index would not check it. */
-	LockRelationOid(kluster_table_of_index(oid), ShareLock);
-	kluster_spread_locks();
-	index = index_open(oid, AccessShareLock);
-	if (index->rd_index->indisexclusion)
-		kluster_check_exclusion(index->rd_index->indrelid, oid);
-	else
-		check_rows(index, ShareLock);
-	index_close(index, AccessShareLock);
+	kluster_check_key_now(oid, ShareLock);
 }
 
 /* An index without columns must still fail for a row for which its expressions fail. Writers go on meanwhile. */
@@ -168,14 +175,12 @@ compute_entries(Oid oid)
 {
 	Expr *condition = kluster_guard_condition(oid);
 	Oid relid = condition == NULL ? InvalidOid : kluster_table_of_index(oid);
-	KlusterElevation owner;
 
 	if (condition == NULL || kluster_is_new_and_empty(kluster_read_place(relid)))
 		return;
-	owner = kluster_begin_index_queries();
-	(void) kluster_read_as_owner(relid, psprintf("SELECT 1 FROM ONLY %s", kluster_quoted_name(relid)),
-								 condition, NULL);
-	kluster_end_elevation(&owner);
+	(void) kluster_read_as_owner(relid, KLUSTER_FOR_INDEX,
+								 psprintf("SELECT 1 FROM ONLY %s", kluster_quoted_name(relid)), condition,
+								 NULL);
 }
 
 void

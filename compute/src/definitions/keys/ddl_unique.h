@@ -21,6 +21,9 @@ extern void kluster_note_retyped_key(Oid index);
 /* For a global key whose functions may have changed. */
 extern void kluster_recheck_global_key(Oid global);
 
+/* Checks it at once, with this lock on its tables. Writers may go on if they all check the key themselves. */
+extern void kluster_check_key_now(Oid index, LOCKMODE mode);
+
 /* For all indexes of a table that has got a partition with rows. */
 extern void kluster_note_global_keys_of(Oid relid);
 

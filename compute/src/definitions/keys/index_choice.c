@@ -21,7 +21,6 @@
 #include "utils/syscache.h"
 
 #include "base/compat.h"
-#include "base/elevation.h"
 #include "base/index_parts.h"
 #include "base/relation_facts.h"
 #include "definitions/keys/index_choice.h"
@@ -243,7 +242,6 @@ compute_expressions(Oid oid)
 	CaseExpr *choice = makeNode(CaseExpr);
 	CaseWhen *when = makeNode(CaseWhen);
 	NullTest *never = makeNode(NullTest);
-	KlusterElevation owner;
 
 	/* The statement may have dropped it again. */
 	if (index == NULL)
@@ -257,12 +255,10 @@ compute_expressions(Oid oid)
 		(Expr *) makeConst(INT4OID, -1, InvalidOid, sizeof(int32), Int32GetDatum(0), false, true);
 	never->arg = (Expr *) choice;
 	never->nulltesttype = IS_NULL;
-	owner = kluster_begin_index_queries();
-	(void) kluster_read_as_owner(index->rd_index->indrelid,
+	(void) kluster_read_as_owner(index->rd_index->indrelid, KLUSTER_FOR_INDEX,
 								 psprintf("SELECT FROM ONLY %s",
 										  kluster_quoted_name(index->rd_index->indrelid)),
 								 (Expr *) never, NULL);
-	kluster_end_elevation(&owner);
 	relation_close(index, AccessShareLock);
 }
 

@@ -832,7 +832,7 @@ check_exclusions(const List *keys)
 		const Key *key = lfirst(cell);
 
 		if (OidIsValid(key->exclusion))
-			kluster_check_exclusion(key->relid, key->exclusion);
+			kluster_check_exclusion(key->relid, key->exclusion, ShareLock);
 	}
 }
 

@@ -283,6 +283,7 @@ static void
 reindex(const KlusterCall *call, Oid relid)
 {
 	ReindexStmt *statement = castNode(ReindexStmt, call->planned->utilityStmt);
+	bool renews;
 
 	if (kluster_reindexes_concurrently((Node *) statement) && !kluster_replaying())
 		PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "REINDEX CONCURRENTLY");
@@ -293,14 +294,18 @@ reindex(const KlusterCall *call, Oid relid)
 																		  : "REINDEX TABLE");
 	if (!kluster_replaying())
 		PreventCommandIfReadOnly("REINDEX");
-	if (kluster_replaying() || kluster_asks_for_stamps(statement) ||
-		kluster_renews_indexes(relid, statement) ||
+	renews = !kluster_replaying() && !kluster_asks_for_stamps(statement) &&
+			 kluster_renews_indexes(relid, statement) &&
+			 !kluster_awaits_check(kluster_named_relation(statement->relation));
+	if (renews || kluster_replaying() || kluster_asks_for_stamps(statement) ||
 		kluster_awaits_check(kluster_named_relation(statement->relation)))
 		define_and_log(call);
 	else
 		kluster_repair_indexes(relid);
 	if (!kluster_replaying())
 		kluster_complete_global_keys(relid, statement);
+	if (renews && kluster_reindexes_concurrently((Node *) statement))
+		kluster_finish_concurrent_renewal(kluster_reindexed_table((Node *) statement), statement);
 	kluster_complete_call(call, CMDTAG_REINDEX, 0);
 }
 

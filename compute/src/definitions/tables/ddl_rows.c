@@ -38,12 +38,15 @@
 static uint64
 read_rows(Oid relid, const char *select, const char *rest, Expr *filter)
 {
-	return kluster_read_as_owner(
-		relid, psprintf("SELECT %s FROM ONLY %s %s", select, kluster_quoted_name(relid), rest), filter, NULL);
+	return kluster_read_as_owner(relid, KLUSTER_FOR_CHECK,
+								 psprintf("SELECT %s FROM ONLY %s %s", select, kluster_quoted_name(relid),
+										  rest),
+								 filter, NULL);
 }
 
 static bool
-find_row(Oid relid, const char *locked, const char *rest, Expr *filter, TupleTableSlot *row)
+find_row(Oid relid, KlusterQueryPurpose purpose, const char *locked, const char *rest, Expr *filter,
+		 TupleTableSlot *row)
 {
 	KlusterTableShape *place = kluster_read_place(relid);
 	volatile bool found = false;
@@ -51,11 +54,12 @@ find_row(Oid relid, const char *locked, const char *rest, Expr *filter, TupleTab
 	/* MySQL would wait for this transaction itself, so the rows are locked by the query instead. */
 	if (kluster_is_shard_in_use(place))
 		return !kluster_is_new_and_empty(place) &&
-			   kluster_read_as_owner(relid, psprintf("%s FOR SHARE%s", locked, rest), filter, row) > 0;
+			   kluster_read_as_owner(relid, purpose, psprintf("%s FOR SHARE%s", locked, rest), filter, row) >
+				   0;
 	PG_TRY();
 	{
 		kluster_lock_writers_out(place);
-		found = kluster_read_as_owner(relid, psprintf("%s%s", locked, rest), filter, row) > 0;
+		found = kluster_read_as_owner(relid, purpose, psprintf("%s%s", locked, rest), filter, row) > 0;
 	}
 	PG_FINALLY();
 	{
@@ -68,7 +72,7 @@ find_row(Oid relid, const char *locked, const char *rest, Expr *filter, TupleTab
 bool
 kluster_find_row(Oid relid, const char *locked, const char *rest, TupleTableSlot *row)
 {
-	return find_row(relid, locked, rest, NULL, row);
+	return find_row(relid, KLUSTER_FOR_INDEX, locked, rest, NULL, row);
 }
 
 bool
@@ -80,7 +84,8 @@ kluster_finds_rows(Oid relid, const char *locked, const char *rest)
 bool
 kluster_violates(Oid relid, Expr *condition)
 {
-	return find_row(relid, psprintf("SELECT 1 FROM ONLY %s LIMIT 1", kluster_quoted_name(relid)), "",
+	return find_row(relid, KLUSTER_FOR_CHECK,
+					psprintf("SELECT 1 FROM ONLY %s LIMIT 1", kluster_quoted_name(relid)), "",
 					make_notclause(condition), NULL);
 }
 

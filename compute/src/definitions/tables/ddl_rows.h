@@ -24,7 +24,7 @@ typedef struct KlusterKnown
 } KlusterKnown;
 
 /*
- * Does a query on the rows of the table find any? `locked`: the part up to the place of FOR SHARE, `rest`: what follows.
+ * Does a query for an index find rows of the table? `locked`: the part up to the place of FOR SHARE, `rest`: what follows.
  * Nobody can change the rows until their locks or other checks protect them.
  */
 extern bool kluster_finds_rows(Oid relid, const char *locked, const char *rest);

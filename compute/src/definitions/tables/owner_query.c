@@ -22,41 +22,23 @@
 #include "definitions/log/ddl_applied.h"
 #include "definitions/tables/owner_query.h"
 
-/*
- * Continues as the owner of the table if a superuser changes it, because constraints may call functions of
- * other users. The restricted operation prevents them from becoming superuser again. An error ends it too.
- */
+/* The restricted operation keeps functions from getting the former role back. An error ends it too. */
+static void
+continue_as(Oid role, int ended_context)
+{
+	Oid user;
+	int context;
+
+	GetUserIdAndSecContext(&user, &context);
+	SetUserIdAndSecContext(role, (context & ~ended_context) | SECURITY_RESTRICTED_OPERATION);
+}
+
+/* Constraints may call functions of other users, which must not get the rights of a superuser. */
 void
 kluster_become_owner(Oid relid)
 {
-	Oid user;
-	int context;
-
-	GetUserIdAndSecContext(&user, &context);
-	if (superuser_arg(user))
-	{
-		user = kluster_owner_of(relid);
-		context |= SECURITY_RESTRICTED_OPERATION;
-	}
-	SetUserIdAndSecContext(user, context);
-}
-
-KlusterElevation
-kluster_begin_index_queries(void)
-{
-	return kluster_act_as(GetUserId());
-}
-
-/* Only after the names are resolved, because the owner may lack the privileges for their schemas. */
-static void
-become_owner_if_restricted(Oid relid)
-{
-	Oid user;
-	int context;
-
-	GetUserIdAndSecContext(&user, &context);
-	if (InSecurityRestrictedOperation())
-		SetUserIdAndSecContext(kluster_owner_of(relid), context & ~SECURITY_NOFORCE_RLS);
+	if (superuser())
+		continue_as(kluster_owner_of(relid), 0);
 }
 
 static bool
@@ -72,9 +54,8 @@ waive_privileges(Node *node, void *relid)
 	return query_tree_walker(castNode(Query, node), waive_privileges, relid, 0);
 }
 
-/* Without the hook of the planner, which would add the policies of the table. The queries of functions still get theirs. */
-static PlannedStmt *
-plan_for_all_rows(Oid relid, const char *sql, Expr *filter)
+static Query *
+query_for_all_rows(Oid relid, const char *sql, Expr *filter)
 {
 	Query *query =
 		linitial_node(Query, pg_analyze_and_rewrite_fixedparams(linitial_node(RawStmt, pg_parse_query(sql)),
@@ -84,8 +65,7 @@ plan_for_all_rows(Oid relid, const char *sql, Expr *filter)
 	if (filter != NULL)
 		query->jointree->quals = make_and_qual(query->jointree->quals, (Node *) copyObject(filter));
 	(void) waive_privileges((Node *) query, &relid);
-	become_owner_if_restricted(relid);
-	return standard_planner(query, sql, 0, NULL);
+	return query;
 }
 
 static bool
@@ -120,9 +100,11 @@ set_for_now(const char *setting, const char *value)
 }
 
 uint64
-kluster_read_as_owner(Oid relid, const char *sql, Expr *filter, TupleTableSlot *row)
+kluster_read_as_owner(Oid relid, KlusterQueryPurpose purpose, const char *sql, Expr *filter,
+					  TupleTableSlot *row)
 {
 	int settings = NewGUCNestLevel();
+	Query *query;
 	bool found;
 	Oid user;
 	int context;
@@ -137,7 +119,14 @@ kluster_read_as_owner(Oid relid, const char *sql, Expr *filter, TupleTableSlot *
 	PushActiveSnapshot(GetTransactionSnapshot());
 	GetUserIdAndSecContext(&user, &context);
 	kluster_become_owner(relid);
-	found = run(plan_for_all_rows(relid, sql, filter), sql, row);
+	if (purpose == KLUSTER_FOR_INDEX)
+		continue_as(GetUserId(), 0);
+	query = query_for_all_rows(relid, sql, filter);
+	/* Only after the names are resolved, because the owner may lack the privileges for their schemas. */
+	if (purpose == KLUSTER_FOR_INDEX)
+		continue_as(kluster_owner_of(relid), SECURITY_NOFORCE_RLS);
+	/* Without the hook of the planner, which would add the policies of the table. The queries of functions still get theirs. */
+	found = run(standard_planner(query, sql, 0, NULL), sql, row);
 	SetUserIdAndSecContext(user, context);
 	PopActiveSnapshot();
 	AtEOXact_GUC(false, settings);
