@@ -41,7 +41,7 @@ COMMENT ON FUNCTION kluster.dumped_type(oid, smallint, text) IS 'What pg_dump re
 
 CREATE FUNCTION kluster.shown_address(classid oid, objid oid, objsubid integer,
 	OUT type text, OUT object_names text[], OUT object_args text[])
-	AS 'MODULE_PATHNAME', 'kluster_shown_address' LANGUAGE C STRICT STABLE PARALLEL SAFE;
+	AS 'MODULE_PATHNAME', 'kluster_object_names' LANGUAGE C STRICT STABLE;
 CREATE FUNCTION kluster.shown_object(type text, object_names text[], object_args text[],
 	OUT classid oid, OUT objid oid, OUT objsubid integer)
 	AS 'MODULE_PATHNAME', 'kluster_object_address' LANGUAGE C STRICT STABLE;
@@ -50,10 +50,10 @@ COMMENT ON FUNCTION kluster.shown_address(oid, oid, integer) IS 'What queries ca
 COMMENT ON FUNCTION kluster.shown_object(text, text[], text[]) IS 'What queries call for pg_get_object_address(): a sharded table is a table, and large objects are on the shards.';
 
 CREATE FUNCTION kluster.shown_description(classid oid, objid oid, objsubid integer) RETURNS text
-	AS 'MODULE_PATHNAME', 'kluster_shown_description' LANGUAGE C STRICT STABLE PARALLEL SAFE;
+	AS 'MODULE_PATHNAME', 'kluster_object_description' LANGUAGE C STRICT STABLE;
 CREATE FUNCTION kluster.shown_identity(classid oid, objid oid, objsubid integer,
 	OUT type text, OUT schema text, OUT name text, OUT identity text)
-	AS 'MODULE_PATHNAME', 'kluster_shown_identity' LANGUAGE C STRICT STABLE PARALLEL SAFE;
+	AS 'MODULE_PATHNAME', 'kluster_object_identity' LANGUAGE C STRICT STABLE;
 GRANT EXECUTE ON FUNCTION kluster.shown_description(oid, oid, integer), kluster.shown_identity(oid, oid, integer) TO PUBLIC;
 COMMENT ON FUNCTION kluster.shown_description(oid, oid, integer) IS 'What queries call for pg_describe_object(): a sharded table is a table.';
 COMMENT ON FUNCTION kluster.shown_identity(oid, oid, integer) IS 'What queries call for pg_identify_object(): a sharded table is a table.';
@@ -91,7 +91,9 @@ CREATE FUNCTION kluster.large_object_owner(rights text) RETURNS oid
 	AS 'MODULE_PATHNAME', 'kluster_large_object_owner' LANGUAGE C STRICT STABLE;
 CREATE FUNCTION kluster.large_object_description(oid, catalog name) RETURNS text
 	LANGUAGE sql STRICT STABLE SET search_path = pg_catalog, pg_temp
-	AS $$ SELECT description FROM pg_description WHERE objoid = $1 AND classoid = 'pg_largeobject'::regclass AND $2 = 'pg_largeobject' $$;
+	AS $$ SELECT description FROM pg_description WHERE objoid = $1 AND objsubid = 0
+		AND classoid = CASE $2 WHEN 'pg_largeobject' THEN 'pg_largeobject'::regclass::oid
+			ELSE (SELECT oid FROM pg_class WHERE relname = $2 AND relnamespace = 'pg_catalog'::regnamespace) END $$;
 CREATE FUNCTION kluster.large_object_description(oid) RETURNS text
 	LANGUAGE sql STRICT STABLE SET search_path = pg_catalog, pg_temp
 	AS $$ SELECT CASE WHEN EXISTS (SELECT FROM pg_class WHERE oid = $1) THEN obj_description($1, 'pg_class')
@@ -104,7 +106,6 @@ CREATE FUNCTION kluster.description_support(internal) RETURNS internal
 ALTER FUNCTION pg_catalog.obj_description(oid) SUPPORT kluster.description_support;
 ALTER FUNCTION pg_catalog.obj_description(oid, name) SUPPORT kluster.description_support;
 ALTER FUNCTION pg_catalog.pg_describe_object(oid, oid, integer) SUPPORT kluster.description_support;
-ALTER FUNCTION kluster.shown_description(oid, oid, integer) SUPPORT kluster.description_support;
 CREATE FUNCTION kluster.large_object_is_left_over(oid) RETURNS boolean
 	AS 'MODULE_PATHNAME', 'kluster_is_object_left_over' LANGUAGE C STRICT STABLE COST 100;
 CREATE FUNCTION kluster.large_object_acl(rights text) RETURNS aclitem[]

@@ -15,6 +15,7 @@
 #include "large_objects/object_changes.h"
 #include "large_objects/object_rights.h"
 #include "large_objects/takeover.h"
+#include "remote/transactions/isolation.h"
 
 /* In bytes; a larger object is not kept in memory for a reader. */
 #define MOST_KEPT (64 * KLUSTER_OBJECT_PIECE)
@@ -32,7 +33,7 @@ kluster_permit_object_change(const char *command)
 static KlusterObject *
 object_or_note(Oid id)
 {
-	KlusterObject *local = kluster_local_object(id);
+	KlusterObject *local = kluster_is_stand_in(id) ? NULL : kluster_local_object(id);
 
 	return local != NULL && !kluster_has_receipt(id) ? local : kluster_stored_object(id, false);
 }
@@ -54,17 +55,33 @@ existing(Oid id, KlusterObject *object)
 	return object;
 }
 
-/* What a descriptor for writing reads: all commits, also those after the snapshot of the transaction. */
-static KlusterObject *
-newest_object(Oid id)
+static void
+raise_changed(Oid id)
 {
-	KlusterObject *object = existing(id, object_or_note(id));
+	ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+					errmsg("could not serialize access, because large object %u was changed", id),
+					errhint("Run the transaction again, or open the object only for reading.")));
+}
 
-	if (IsolationUsesXactSnapshot() && !object->is_local && !kluster_has_changed_object(id) &&
-		!kluster_is_newest_version(object))
-		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-						errmsg("could not serialize access, because large object %u was changed", id),
-						errhint("Run the transaction again, or open the object only for reading.")));
+/* What a writer reads: all commits, also those after the snapshot of the transaction. */
+static KlusterObject *
+newest_object(Oid id, bool needs_rights)
+{
+	KlusterObject *object = object_or_note(id);
+	const KlusterObject *committed;
+
+	if (!kluster_uses_snapshots() || kluster_has_changed_object(id) ||
+		(object != NULL && (object->is_local || object->rights == NULL)))
+		return existing(id, object);
+	committed = kluster_committed_object(id);
+	if (committed != NULL && (object == NULL || object->version != committed->version))
+		raise_changed(id);
+	if (object == NULL || (committed != NULL && committed->rights != NULL &&
+						   (!needs_rights || strcmp(object->rights, committed->rights) == 0)))
+		return existing(id, object);
+	/* The difference may come from a GRANT or a takeover of this transaction. Only then does the lock succeed. */
+	if (XactReadOnly || kluster_stored_object(id, true) == NULL)
+		raise_changed(id);
 	return object;
 }
 
@@ -84,6 +101,13 @@ kluster_object_to_read(Oid id)
 				 errmsg("cannot read large object %u, because it was changed after this statement began",
 						id)));
 	return existing(id, NULL);
+}
+
+KlusterObject *
+kluster_object_before_lock(Oid id, const char *command)
+{
+	kluster_permit_object_change(command);
+	return newest_object(id, true);
 }
 
 KlusterObject *
@@ -193,7 +217,7 @@ kluster_open_descriptor(Oid id, bool writes)
 	descriptor->window = MemoryContextAlloc(TopTransactionContext, 1);
 	for (;;)
 	{
-		const KlusterObject *object = writes ? newest_object(id) : kluster_object_to_read(id);
+		const KlusterObject *object = writes ? newest_object(id, true) : kluster_object_to_read(id);
 
 		kluster_check_object_access(object, writes);
 		follow(descriptor, object);
@@ -218,7 +242,7 @@ int64
 kluster_descriptor_size(KlusterDescriptor *descriptor)
 {
 	if (descriptor->writes)
-		follow(descriptor, newest_object(descriptor->object.id));
+		follow(descriptor, newest_object(descriptor->object.id, false));
 	return descriptor->object.size;
 }
 

@@ -33,6 +33,9 @@ extern KlusterObject *kluster_find_object(Oid id);
 extern KlusterObject *kluster_object_to_read(Oid id);
 extern KlusterObject *kluster_lock_object(Oid id, const char *command);
 
+/* For a first check of the rights, because a lock would outlast the rollback to a savepoint. Check them again with the lock. */
+extern KlusterObject *kluster_object_before_lock(Oid id, const char *command);
+
 extern void kluster_check_object_access(const KlusterObject *object, bool writes);
 
 /* Reads bytes; false if the object has changed meanwhile. */

@@ -15,11 +15,65 @@
 #include "commands/comment.h"
 #include "storage/large_object.h"
 #include "utils/fmgroids.h"
+#include "utils/memutils.h"
 #include "utils/rel.h"
 
 #include "large_objects/local_object.h"
 #include "large_objects/object_rights.h"
 #include "large_objects/object_tables.h"
+
+typedef struct Made
+{
+	Oid id;
+	TransactionId by; /* a rollback to a savepoint can bring a real object with this OID back */
+} Made;
+
+/* The stand-ins that were not dropped, in the memory of the transaction. */
+static List *stand_ins = NIL;
+static bool awaits_end = false;
+
+static void
+forget_stand_ins(void *argument)
+{
+	stand_ins = NIL;
+	awaits_end = false;
+}
+
+static void
+note_stand_in(Oid id)
+{
+	static MemoryContextCallback end = {forget_stand_ins};
+	MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
+	Made *made = palloc(sizeof(Made));
+
+	*made = (Made){id, GetCurrentTransactionId()};
+	if (!awaits_end)
+		MemoryContextRegisterResetCallback(TopTransactionContext, &end);
+	awaits_end = true;
+	stand_ins = lappend(stand_ins, made);
+	MemoryContextSwitchTo(caller);
+}
+
+static Made *
+find_stand_in(Oid id)
+{
+	ListCell *cell;
+
+	foreach(cell, stand_ins)
+	{
+		Made *made = lfirst(cell);
+
+		if (made->id == id && TransactionIdIsCurrentTransactionId(made->by))
+			return made;
+	}
+	return NULL;
+}
+
+bool
+kluster_is_stand_in(Oid id)
+{
+	return find_stand_in(id) != NULL;
+}
 
 static char *
 local_rights(Oid id)
@@ -82,6 +136,7 @@ kluster_make_stand_in(const KlusterObject *object)
 	recordDependencyOnOwner(LargeObjectRelationId, id, owner);
 	recordDependencyOnNewAcl(LargeObjectRelationId, id, 0, owner, acl);
 	CreateComments(id, LargeObjectRelationId, 0, object->comment);
+	note_stand_in(id);
 	CommandCounterIncrement();
 	return id;
 }
@@ -92,5 +147,6 @@ kluster_drop_local_object(Oid id)
 	ObjectAddress address = {LargeObjectRelationId, id};
 
 	performDeletion(&address, DROP_CASCADE, PERFORM_DELETION_INTERNAL);
+	stand_ins = list_delete_ptr(stand_ins, find_stand_in(id));
 	CommandCounterIncrement();
 }

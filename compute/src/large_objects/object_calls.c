@@ -50,13 +50,21 @@ kluster_create_object(Oid id, const char *command)
 }
 
 static void
+check_owner(const KlusterObject *object)
+{
+	if (!lo_compat_privileges && !has_privs_of_role(GetUserId(), kluster_rights_owner(object->rights)))
+		ereport(ERROR, (errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+						errmsg("must be owner of large object %u", object->id)));
+}
+
+static void
 unlink_object(Oid id)
 {
-	const KlusterObject *object = kluster_lock_object(id, "lo_unlink()");
+	const KlusterObject *object;
 
-	if (!lo_compat_privileges && !has_privs_of_role(GetUserId(), kluster_rights_owner(object->rights)))
-		ereport(ERROR,
-				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE), errmsg("must be owner of large object %u", id)));
+	check_owner(kluster_object_before_lock(id, "lo_unlink()"));
+	object = kluster_lock_object(id, "lo_unlink()");
+	check_owner(object);
 	kluster_close_descriptors_of(id);
 	kluster_note_object_unlink(object);
 	kluster_delete_object(id);
@@ -221,8 +229,10 @@ call_truncate64(PG_FUNCTION_ARGS)
 static Datum
 call_put(PG_FUNCTION_ARGS)
 {
-	KlusterObject *object = kluster_lock_object(PG_GETARG_OID(0), "lo_put()");
+	KlusterObject *object;
 
+	kluster_check_object_access(kluster_object_before_lock(PG_GETARG_OID(0), "lo_put()"), true);
+	object = kluster_lock_object(PG_GETARG_OID(0), "lo_put()");
 	kluster_check_object_access(object, true);
 	kluster_keep_for_readers(object);
 	(void) write_bytes(object, valid_position(PG_GETARG_INT64(1)), PG_GETARG_BYTEA_PP(2));

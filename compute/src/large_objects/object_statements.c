@@ -10,6 +10,7 @@
 #include "cluster/locks/table_locks.h"
 #include "large_objects/first_object.h"
 #include "miscadmin.h"
+#include "storage/large_object.h"
 #include "tcop/utility.h"
 #include "utils/builtins.h"
 #include "utils/inval.h"
@@ -35,6 +36,19 @@ add_stand_in(KlusterObjectWork *work, const KlusterObject *object)
 
 	*stand_in = (StandIn){kluster_make_stand_in(object), *object};
 	work->stand_ins = lappend(work->stand_ins, stand_in);
+}
+
+/* Without a lock if PostgreSQL is going to refuse the statement, or to change nothing. An owner has all grant options. */
+static KlusterObject *
+object_for(Oid id, const char *command)
+{
+	KlusterObject *object = kluster_object_before_lock(id, command);
+	bool may_change =
+		lo_compat_privileges ||
+		kluster_rights_allow(object->rights, GetUserId(), ACL_GRANT_OPTION_FOR(ACL_ALL_RIGHTS_LARGEOBJECT));
+
+	/* An object of an earlier version must make room for its stand-in. */
+	return may_change || LargeObjectExists(id) ? kluster_lock_object(id, command) : object;
 }
 
 static List *
@@ -103,7 +117,7 @@ kluster_begin_object_statement(Node *statement, const char *source)
 	foreach(cell, named_objects(statement))
 		ids = list_append_unique_oid(ids, oidparse(lfirst(cell)));
 	foreach(cell, ids)
-		add_stand_in(&work, kluster_lock_object(lfirst_oid(cell), CreateCommandName(statement)));
+		add_stand_in(&work, object_for(lfirst_oid(cell), CreateCommandName(statement)));
 	if (IsA(statement, DropOwnedStmt))
 		stand_in_for_roles(&work, castNode(DropOwnedStmt, statement)->roles);
 	else if (IsA(statement, ReassignOwnedStmt))
@@ -144,6 +158,13 @@ change_all(const char *rights, const KlusterObject *after)
 								   NULL);
 }
 
+static bool
+has_same_description(const KlusterObject *one, const KlusterObject *other)
+{
+	return strcmp(one->rights, other->rights) == 0 &&
+		   strcmp(kluster_object_literal(one->comment), kluster_object_literal(other->comment)) == 0;
+}
+
 void
 kluster_end_object_statement(const KlusterObjectWork *work)
 {
@@ -158,7 +179,7 @@ kluster_end_object_statement(const KlusterObjectWork *work)
 		after = kluster_local_object(stand_in->id);
 		if (!OidIsValid(stand_in->object.id))
 			change_all(stand_in->object.rights, after);
-		else if (after != NULL)
+		else if (after != NULL && !has_same_description(&stand_in->object, after))
 			kluster_describe_object(after);
 		if (after != NULL)
 			kluster_drop_local_object(stand_in->id);

@@ -16,22 +16,16 @@
 #include "large_objects/object_store.h"
 #include "large_objects/object_tables.h"
 #include "remote/connection.h"
+#include "remote/statements/metadata.h"
 #include "table/shape_text.h"
 #include "table/table_shape.h"
 
-KlusterObject *
-kluster_stored_object(Oid id, bool locks)
+static KlusterObject *
+object_in(Oid id, const List *rows)
 {
 	KlusterObject *object;
-	List *rows;
 	char **row;
 
-	if (!kluster_has_object_tables())
-		return NULL;
-	rows = kluster_object_rows(psprintf("SELECT rights, comment, size, version FROM " KLUSTER_OBJECTS
-										" WHERE id = '%u'%s",
-										id, locks ? " FOR UPDATE" : ""),
-							   NULL);
 	if (rows == NIL)
 		return NULL;
 	row = linitial(rows);
@@ -40,16 +34,29 @@ kluster_stored_object(Oid id, bool locks)
 	return object;
 }
 
-bool
-kluster_is_newest_version(const KlusterObject *object)
+KlusterObject *
+kluster_stored_object(Oid id, bool locks)
 {
-	KlusterTableShape *place =
-		kluster_read_place(get_relname_relid(KLUSTER_OBJECTS_NAME, get_namespace_oid("kluster", false)));
+	if (!kluster_has_object_tables())
+		return NULL;
+	return object_in(
+		id, kluster_object_rows(psprintf("SELECT rights, comment, size, version FROM " KLUSTER_OBJECTS
+										 " WHERE id = '%u'%s",
+										 id, locks ? " FOR UPDATE" : ""),
+								NULL));
+}
 
-	return kluster_has_row(kluster_ddl_connection(linitial_int(kluster_shards_of(place))),
-						   psprintf("SELECT 1 FROM %s WHERE id = %u AND version = " INT64_FORMAT,
-									kluster_table_text(place->database, place->table), object->id,
-									object->version));
+KlusterObject *
+kluster_committed_object(Oid id)
+{
+	KlusterTableShape *place;
+
+	if (!kluster_has_object_tables())
+		return NULL;
+	place = kluster_read_place(get_relname_relid(KLUSTER_OBJECTS_NAME, get_namespace_oid("kluster", false)));
+	return object_in(id, kluster_rows(kluster_ddl_connection(linitial_int(kluster_shards_of(place))),
+									  psprintf("SELECT rights, NULL, size, version FROM %s WHERE id = %u",
+											   kluster_table_text(place->database, place->table), id)));
 }
 
 static bool

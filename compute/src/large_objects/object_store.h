@@ -23,8 +23,8 @@ typedef struct KlusterObject
 /* The row on the shards; NULL: none. */
 extern KlusterObject *kluster_stored_object(Oid id, bool locks);
 
-/* Has no other transaction committed a change of the contents? Takes no lock. */
-extern bool kluster_is_newest_version(const KlusterObject *object);
+/* The same as last committed, whatever the snapshot is, and without the comment. Takes no lock. */
+extern KlusterObject *kluster_committed_object(Oid id);
 
 /* Adds the row. Without an OID it gets a new one. False if the OID is taken. */
 extern bool kluster_add_object(KlusterObject *object);

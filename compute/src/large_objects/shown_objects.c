@@ -39,6 +39,9 @@
 PG_FUNCTION_INFO_V1(kluster_description_support);
 PG_FUNCTION_INFO_V1(kluster_has_object_privilege);
 PG_FUNCTION_INFO_V1(kluster_object_address);
+PG_FUNCTION_INFO_V1(kluster_object_description);
+PG_FUNCTION_INFO_V1(kluster_object_identity);
+PG_FUNCTION_INFO_V1(kluster_object_names);
 
 static bool
 names_objects(const char *text)
@@ -162,8 +165,9 @@ kluster_description_support(PG_FUNCTION_ARGS)
 	if (root != NULL && root->glob != NULL)
 		root->glob->relationOids = lappend_oid(root->glob->relationOids, DescriptionRelationId);
 	(void) get_func_signature(call->funcid, &types, &count);
-	if (count == 1 ? !kluster_has_object_tables()
-				   : !is_catalog_of_objects(list_nth(call->args, count == 2 ? 1 : 0)))
+	if (count == 1 || (count == 2 && !IsA(lsecond(call->args), Const))
+			? !kluster_has_object_tables()
+			: !is_catalog_of_objects(list_nth(call->args, count == 2 ? 1 : 0)))
 		PG_RETURN_POINTER(NULL);
 	call = copyObject(call);
 	call->funcid = LookupFuncName(list_make2(makeString("kluster"), makeString("large_object_description")),
@@ -285,4 +289,53 @@ kluster_object_address(PG_FUNCTION_ARGS)
 		return kluster_shown_object(fcinfo);
 	(void) get_call_result_type(fcinfo, NULL, &columns);
 	return HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(columns), address, nulls));
+}
+
+/* For the arguments of the next three functions: the OID as a text; NULL unless they name a large object that exists. */
+static char *
+named_object(FunctionCallInfo fcinfo)
+{
+	return PG_GETARG_OID(0) == LargeObjectRelationId && kluster_shares_objects() &&
+				   kluster_find_object(PG_GETARG_OID(1)) != NULL
+			   ? psprintf("%u", PG_GETARG_OID(1))
+			   : NULL;
+}
+
+static Datum
+result_row(FunctionCallInfo fcinfo, char **texts)
+{
+	TupleDesc columns;
+
+	(void) get_call_result_type(fcinfo, NULL, &columns);
+	return HeapTupleGetDatum(BuildTupleFromCStrings(TupleDescGetAttInMetadata(columns), texts));
+}
+
+/* pg_describe_object() */
+Datum
+kluster_object_description(PG_FUNCTION_ARGS)
+{
+	char *id = named_object(fcinfo);
+
+	return id == NULL ? kluster_shown_description(fcinfo)
+					  : CStringGetTextDatum(psprintf("large object %s", id));
+}
+
+/* pg_identify_object() */
+Datum
+kluster_object_identity(PG_FUNCTION_ARGS)
+{
+	char *id = named_object(fcinfo);
+
+	return id == NULL ? kluster_shown_identity(fcinfo)
+					  : result_row(fcinfo, (char *[]){"large object", NULL, NULL, id});
+}
+
+/* pg_identify_object_as_address() */
+Datum
+kluster_object_names(PG_FUNCTION_ARGS)
+{
+	char *id = named_object(fcinfo);
+
+	return id == NULL ? kluster_shown_address(fcinfo)
+					  : result_row(fcinfo, (char *[]){"large object", psprintf("{%s}", id), "{}"});
 }

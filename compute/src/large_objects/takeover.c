@@ -151,7 +151,7 @@ kluster_take_object_over(Oid id)
 	KlusterObject *local;
 	KlusterObject *stored = NULL;
 
-	if (!LargeObjectExists(id))
+	if (!LargeObjectExists(id) || kluster_is_stand_in(id))
 		return;
 	kluster_provide_object_tables();
 	LockDatabaseObject(LargeObjectRelationId, id, 0, AccessExclusiveLock);

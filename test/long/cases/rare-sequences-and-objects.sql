@@ -282,3 +282,52 @@ set role guest
 select lo_get(1)
 select loid from pg_largeobject where data === 'x'::bytea
 reset role
+
+-- case: object-newer-than-snapshot-needs-a-retry
+select lo_create(1)
+begin isolation level repeatable read; select lo_get(1)
+B: select lo_from_bytea(2, 'new')
+K: do $$ begin perform lo_put(2, 0, 'N'); assert false; exception when serialization_failure then end $$
+K: do $$ begin perform lo_unlink(2); assert false; exception when serialization_failure then end $$
+K: do $$ begin perform lo_open(2, 131072); assert false; exception when serialization_failure then end $$
+K: do $$ begin grant select on large object 2 to public; assert false; exception when serialization_failure then end $$
+select lo_unlink(3)
+rollback
+
+-- case: opened-for-writing-after-revoke
+create role guest; grant guest to current_user; select lo_from_bytea(1, 'a'); grant all on large object 1 to guest
+begin isolation level repeatable read; set local role guest; select lo_get(1)
+B: revoke all on large object 1 from guest
+do $$ begin perform lo_open(1, 131072); assert false; exception when insufficient_privilege or serialization_failure then end $$
+rollback
+
+-- case: own-grant-counts-in-a-snapshot
+create role guest; grant guest to current_user; select lo_from_bytea(1, 'a')
+begin isolation level repeatable read; grant select on large object 1 to guest; grant update on large object 1 to guest; set local role guest
+select lowrite(lo_open(1, 131072), 'b'); reset role; select lo_unlink(1)
+select lo_unlink(1)
+rollback
+
+-- case: refused-change-keeps-no-lock-on-object
+create role guest; grant guest to current_user; select lo_from_bytea(1, 'a'); grant select on large object 1 to guest
+begin; select lo_create(2); set local role guest; savepoint s
+select lo_put(1, 0, 'x')
+rollback to s; select lo_unlink(1)
+rollback to s; comment on large object 1 is 'mine'
+rollback to s; alter large object 1 owner to guest
+rollback to s; grant update on large object 1 to guest
+B: select lo_put(1, 0, 'b') -- at once
+commit
+
+-- case: comment-of-object-with-computed-catalog
+select lo_create(1); comment on large object 1 is 'note'
+create table wanted (id oid primary key, catalog text); insert into wanted values (1, 'pg_largeobject')
+select obj_description(id, catalog::name) from wanted
+select pg_describe_object(catalog::regclass, id, 0) from wanted
+comment on table wanted is 'list'; select obj_description('wanted'::regclass, c) from unnest('{pg_class,pg_proc,none}'::name[]) c
+
+-- case: identity-of-object
+select lo_create(1)
+select * from pg_identify_object('pg_largeobject'::regclass, 1, 0)
+select * from pg_identify_object_as_address('pg_largeobject'::regclass, 1, 0)
+B: select pg_identify_object(2613, n, 0)::text, pg_describe_object(2613, n, 0) from generate_series(1, 2) n

@@ -17,4 +17,9 @@ extern Node *kluster_replace_object_call(FuncExpr *call);
 /* pg_get_object_address(), for which a sharded table is a table. */
 extern PGDLLEXPORT Datum kluster_shown_object(PG_FUNCTION_ARGS);
 
+/* The same for pg_describe_object(), pg_identify_object() and pg_identify_object_as_address(). */
+extern PGDLLEXPORT Datum kluster_shown_description(PG_FUNCTION_ARGS);
+extern PGDLLEXPORT Datum kluster_shown_identity(PG_FUNCTION_ARGS);
+extern PGDLLEXPORT Datum kluster_shown_address(PG_FUNCTION_ARGS);
+
 #endif
