@@ -101,14 +101,36 @@ require_same_layout(const ResultRelInfo *target, const Trigger *trigger, Oid who
 	table_close(shown, NoLock);
 }
 
+static bool
+may_fire(const ModifyTableState *state, const ResultRelInfo *target, int16 type)
+{
+	/* COPY has none. */
+	const ModifyTable *plan = (ModifyTable *) state->ps.plan;
+
+	switch (state->operation)
+	{
+		case CMD_INSERT:
+			return TRIGGER_FOR_INSERT(type) ||
+				   (TRIGGER_FOR_UPDATE(type) && plan != NULL && plan->onConflictAction == ONCONFLICT_UPDATE);
+		case CMD_UPDATE:
+			/* A move to another partition is a DELETE and an INSERT. */
+			return TRIGGER_FOR_UPDATE(type) || target->ri_RootResultRelInfo != NULL;
+		case CMD_DELETE:
+			return TRIGGER_FOR_DELETE(type);
+		default:
+			return true;
+	}
+}
+
 void
-kluster_check_transition_layouts(const ResultRelInfo *target)
+kluster_check_transition_layouts(const ModifyTableState *state, const ResultRelInfo *target)
 {
 	for (int i = 0; target->ri_TrigDesc != NULL && i < target->ri_TrigDesc->numtriggers; i++)
 	{
 		const Trigger *trigger = &target->ri_TrigDesc->triggers[i];
 
-		if (trigger->tgisclone && (trigger->tgoldtable != NULL || trigger->tgnewtable != NULL))
+		if (trigger->tgisclone && (trigger->tgoldtable != NULL || trigger->tgnewtable != NULL) &&
+			may_fire(state, target, trigger->tgtype))
 			require_same_layout(target, trigger,
 								kluster_table_of_part(RelationGetRelid(target->ri_RelationDesc)));
 	}

@@ -36,6 +36,6 @@ extern void kluster_queue_early_triggers(TriggerDesc *early, ModifyTableState *o
 extern ResultRelInfo *kluster_make_carrier(EState *estate, void (*step)(void *), void *argument);
 
 /* For a table that a statement changes: refuses row triggers that would misread their transition tables. */
-extern void kluster_check_transition_layouts(const ResultRelInfo *target);
+extern void kluster_check_transition_layouts(const ModifyTableState *state, const ResultRelInfo *target);
 
 #endif

@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
 #include "access/sysattr.h"
 #include "access/table.h"
 #include "catalog/pg_inherits.h"
@@ -11,6 +12,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/index_parts.h"
 #include "constraints/reference_action.h"
 #include "constraints/reference_ahead.h"
 #include "constraints/reference_check.h"
@@ -90,11 +92,36 @@ lost_values_of(KlusterKeyLog *log)
 	return log->lost;
 }
 
+/* The columns in which NULL can lead to a conflict with another row, numbered as by pull_varattnos(). */
+static Bitmapset *
+compared_despite_null(Relation relation)
+{
+	Bitmapset *columns = NULL;
+	ListCell *cell;
+
+	foreach(cell, RelationGetIndexList(relation))
+	{
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+		Form_pg_index form = index->rd_index;
+
+		if (form->indisunique || form->indisexclusion)
+			pull_varattnos((Node *) list_make2(kluster_index_expressions(index),
+											   kluster_index_predicate(index)),
+						   1, &columns);
+		for (int i = 0; form->indnullsnotdistinct && i < form->indnkeyatts; i++)
+			if (form->indkey.values[i] != 0)
+				columns =
+					bms_add_member(columns, form->indkey.values[i] - FirstLowInvalidHeapAttributeNumber);
+		index_close(index, AccessShareLock);
+	}
+	return columns;
+}
+
 static bool
 may_refuse_null(Relation relation, AttrNumber column)
 {
 	const TupleConstr *constraints = RelationGetDescr(relation)->constr;
-	Bitmapset *checked = NULL;
+	Bitmapset *checked = compared_despite_null(relation);
 
 	for (int i = 0; constraints != NULL && i < constraints->num_check; i++)
 	{

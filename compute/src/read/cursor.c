@@ -52,6 +52,7 @@ typedef struct Cursor
 	bool lacks_snapshots;
 	bool is_finished;
 	bool is_fetched;
+	bool is_left_behind; /* by a function of another user, and not fetched since */
 	KlusterSurroundings holder;
 	Lender *lender;
 	Oid role;				  /* of the session, when the holder got it */
@@ -230,9 +231,11 @@ keeps_its_turn(const Cursor *cursor)
 static bool
 awaits_reader(const Cursor *cursor, const List *changed)
 {
+	/* Its holder may know nothing of it, and lack the rights that its functions need. */
+	bool may_be_forgotten = cursor->is_left_behind && cursor->calls_stable;
 	KlusterReliance reliance;
 
-	if (is_reader_known(cursor) ||
+	if ((is_reader_known(cursor) && !may_be_forgotten) ||
 		(kluster_repeats_scans(cursor->query->estate, changed) && !can_read_outside(cursor)))
 		return false;
 	reliance = reliance_of(cursor);
@@ -329,6 +332,7 @@ kluster_fetch_cursor(const QueryDesc *query)
 			kluster_require_to_hold(kluster_has_returned_all(query->planstate) ? &cursor->end
 																			   : &cursor->reliance);
 		cursor->is_fetched = true;
+		cursor->is_left_behind = false;
 		if (cursor->depth != depth || cursor->holder.user != GetUserId())
 			hand_over(cursor, kluster_surroundings());
 	}
@@ -367,6 +371,8 @@ kluster_follow_call(FmgrHookEventType event)
 
 		if (cursor->depth <= depth)
 			continue;
+		cursor->is_left_behind |=
+			event == FHET_END && cursor->lender == NULL && cursor->holder.user != GetUserId();
 		hand_over(cursor, next_holder(cursor, event));
 		if (event == FHET_END && !cursor->is_fetched && !cursor->is_finished &&
 			cursor->portal->status == PORTAL_READY)

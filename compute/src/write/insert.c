@@ -302,6 +302,7 @@ kluster_begin_insert(ModifyTableState *state, ResultRelInfo *target)
 	if (target->ri_RootResultRelInfo != NULL)
 		kluster_note_partition(state, target);
 	kluster_check_returning(plan, RelationGetRelid(target->ri_RelationDesc));
+	kluster_check_transition_layouts(state, target);
 	modify = kluster_new_modify(state->ps.state, target,
 								kluster_inserted_columns(target->ri_RelationDesc, state->ps.state));
 	modify->owner = state;

@@ -119,7 +119,6 @@ kluster_new_modify(EState *estate, ResultRelInfo *target, List *columns)
 	modify->outer = kluster_outer_modifies(estate, RelationGetRelid(modify->relation));
 	modify->running_in = GetCurrentSubTransactionId();
 	kluster_give_triggers_whole_oids(target->ri_TrigDesc, RelationGetRelid(modify->relation));
-	kluster_check_transition_layouts(target);
 	kluster_take_after_triggers(estate, target);
 	kluster_take_before_triggers(estate, target);
 	kluster_begin_changing(estate);
@@ -152,6 +151,7 @@ kluster_begin_modify(ModifyTableState *state, ResultRelInfo *target, List *priva
 	if (flags & EXEC_FLAG_EXPLAIN_ONLY)
 		return;
 	kluster_check_returning((ModifyTable *) state->ps.plan, RelationGetRelid(target->ri_RelationDesc));
+	kluster_check_transition_layouts(state, target);
 	modify = kluster_new_modify(state->ps.state, target, written_columns(state, target, linitial(private)));
 	modify->returns_header = kluster_returns_header((ModifyTable *) state->ps.plan);
 	modify->state = state;
@@ -401,10 +401,11 @@ move_to_part(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *slot,
 		return NULL;
 	note_key_change(modify, target, slot);
 	kluster_queue_early_triggers(modify->early, modify->owner, target, &before, slot);
-	kluster_store_updated(modify, target, part, row);
-	kluster_capture_change(modify, target, plan_slot, slot);
+	/* First, because an action can change the reference that the new part is going to check. */
 	kluster_log_move(modify->references, &before, slot,
 					 RelationGetRelid(target->ri_RootResultRelInfo->ri_RelationDesc));
+	kluster_store_updated(modify, target, part, row);
+	kluster_capture_change(modify, target, plan_slot, slot);
 	return slot;
 }
 

@@ -105,6 +105,7 @@ propose(Ahead *ahead, TupleTableSlot *delivered)
 		has_key = kluster_make_key(modify, modify->searcher, row);
 		MemoryContextSwitchTo(ahead->context);
 		proposal->modify = modify;
+		proposal->batch = &ahead->proposals;
 		proposal->position = list_length(ahead->proposals);
 		proposal->row = ExecCopySlotHeapTuple(row);
 		proposal->key = has_key ? pstrdup(modify->searcher->values.data) : NULL;

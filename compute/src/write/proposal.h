@@ -27,6 +27,7 @@ typedef enum KlusterFate
 typedef struct KlusterProposal
 {
 	KlusterModify *modify;
+	List *const *batch; /* the proposals for all tables */
 	int position;
 	HeapTuple row;
 	char *key; /* KlusterArbiter.values; NULL: it conflicts with no row */
@@ -44,7 +45,8 @@ extern void kluster_read_proposals_ahead(ModifyTableState *state);
 /* Decides the fates of proposals for one table. Allocates in the current memory context. */
 extern void kluster_search_proposals(KlusterModify *modify, const List *proposals);
 
-/* Has a proposal behind this one been stored already, with the key of this row? */
-extern bool kluster_is_stored_later(const KlusterProposal *proposal, TupleTableSlot *row);
+/* Has a proposal behind this one been stored already in `table`, with the key of this row? */
+extern bool
+kluster_is_stored_later(const KlusterProposal *proposal, KlusterModify *table, TupleTableSlot *row);
 
 #endif

@@ -69,11 +69,22 @@ with_key_of(KlusterModify *modify, HTAB *by_key, TupleTableSlot *row)
 	return entry == NULL ? NULL : entry->proposal;
 }
 
-bool
-kluster_is_stored_later(const KlusterProposal *proposal, TupleTableSlot *row)
+static HTAB *
+keys_for(const List *batch, const KlusterModify *table)
 {
-	const KlusterProposal *other =
-		proposal->by_key == NULL ? NULL : with_key_of(proposal->modify, proposal->by_key, row);
+	const ListCell *cell;
+
+	foreach(cell, batch)
+		if (((const KlusterProposal *) lfirst(cell))->modify == table)
+			return ((const KlusterProposal *) lfirst(cell))->by_key;
+	return NULL;
+}
+
+bool
+kluster_is_stored_later(const KlusterProposal *proposal, KlusterModify *table, TupleTableSlot *row)
+{
+	HTAB *by_key = table == proposal->modify ? proposal->by_key : keys_for(*proposal->batch, table);
+	const KlusterProposal *other = by_key == NULL ? NULL : with_key_of(table, by_key, row);
 
 	return other != NULL && other->fate == KLUSTER_STORED && other->position > proposal->position;
 }

@@ -293,22 +293,26 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 								  before);
 	destination = check_new_row(modify, target, after);
 	/* In PostgreSQL that row would conflict with this one when its turn has come. */
-	if (modify->proposal != NULL && kluster_is_stored_later(modify->proposal, after))
+	if (modify->proposal != NULL &&
+		kluster_is_stored_later(modify->proposal,
+								destination.part == NULL ? modify : destination.part->ri_FdwState,
+								destination.row))
 		raise_second_time();
 	/* Its rows have an order, that of the proposals. */
 	kluster_note_key_change(&modify->owner->ps,
 							kluster_has_inner_changes(modify) ? NIL : modify->written_keys, set->oc_Existing,
 							after, KLUSTER_REAL_ORDER);
-	collect_update(modify, existing, set->oc_Existing, after, destination);
-	if (destination.part != NULL)
-		kluster_return_from(modify, target, RelationGetRelid(destination.part->ri_RelationDesc));
-	kluster_capture_upsert(modify, target, before, after);
 	kluster_queue_early_triggers(modify->early, modify->owner, target, before, after);
 	if (destination.part == NULL)
 		kluster_log_change(modify->references, before, after);
 	else
 		kluster_log_move(modify->references, before, after,
 						 RelationGetRelid(target->ri_RootResultRelInfo->ri_RelationDesc));
+	/* After the log of a move, whose actions can change the reference that the new part is going to check. */
+	collect_update(modify, existing, set->oc_Existing, after, destination);
+	if (destination.part != NULL)
+		kluster_return_from(modify, target, RelationGetRelid(destination.part->ri_RelationDesc));
+	kluster_capture_upsert(modify, target, before, after);
 	ExecARUpdateTriggers(modify->estate, target, NULL, NULL, NULL, before, after, NIL,
 						 modify->owner->mt_oc_transition_capture, false);
 	return after;

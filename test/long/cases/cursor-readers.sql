@@ -245,3 +245,30 @@ do $$ begin perform above('c'); exception when division_by_zero then null; end $
 insert into note values (1)
 fetch all c
 commit
+
+-- case: forgotten-cursor-of-definer-is-not-run-by-caller
+create role keeper; grant keeper to current_user; grant create on schema public to keeper
+set role keeper
+create table note (n int); create function as_keeper(i int) returns int language plpgsql stable as $$ begin if current_user <> 'keeper' then raise exception 'runs as another role'; end if; return i; end $$
+create function leave_open() returns int language plpgsql security definer as $$ declare c refcursor; i int; begin open c no scroll for select as_keeper(g) from generate_series(1, 3) g; fetch c into i; return i; end $$
+reset role
+begin
+select leave_open()
+insert into note values (1)
+commit
+select * from note
+
+-- case: returned-cursor-misses-later-changes
+create role clerk; grant clerk to current_user; create table t (id int primary key, v int); insert into t values (1, 1), (2, 2); grant all on t to clerk
+create function v_of(i int) returns int stable language plpgsql as $$ begin return (select v from t where id = i); end $$
+create function list() returns refcursor security definer language plpgsql as $$ declare c refcursor := 'c'; begin open c for select v_of(g) from generate_series(1, 2) g; return c; end $$
+set role clerk
+begin; select list(); update t set v = v + 10
+fetch all c
+commit
+begin isolation level repeatable read; select list(); update t set v = v + 10
+fetch all c
+commit
+begin; update t set v = -v; select list(); update t set v = v + 10
+fetch all c
+commit

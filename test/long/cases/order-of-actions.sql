@@ -201,3 +201,29 @@ select * from c order by id
 create table t (id int primary key, u int unique); insert into t values (1, 0)
 insert into t values (1, 10), (2, 10), (2, 20) on conflict do nothing returning *
 select * from t order by id
+
+-- case: self-reference-moves-with-after-trigger
+create table t (id int primary key, parent int references t on update cascade)
+K: alter table t set (distribute_by = id, partitions = 2)
+create function f() returns trigger language plpgsql as $$ begin return null; end $$
+create trigger f after update on t for each row execute function f()
+insert into t values (1, 1)
+update t set id = 3 where id = 1
+select * from t
+insert into t values (3, null) on conflict (id) do update set id = 2
+update t set id = 5, parent = 9
+select * from t
+
+-- case: self-reference-moves-in-merge
+create table t (id int primary key, parent int references t on update cascade)
+K: alter table t set (distribute_by = id, partitions = 2)
+insert into t values (1, 1)
+merge into t using (values (1, 3)) s (a, b) on t.id = s.a when matched then update set id = s.b
+select * from t
+
+-- case: joint-set-null-meets-nulls-not-distinct
+create table p (id int primary key)
+create table c (id int primary key, a int references p on delete set null, b int references p on delete cascade, unique nulls not distinct (a))
+insert into p values (1), (2); insert into c values (1, 1, 1), (2, 2, 2)
+delete from p
+select * from c order by id

@@ -98,3 +98,26 @@ select * from t
 create table seat (id int, room int, primary key (id, room)) partition by list (room); create table seat1 partition of seat for values in (1); create table seat2 partition of seat for values in (2)
 create function taken() returns bigint language plpgsql as $$ begin return (select count(*) from seat); end $$; alter table seat2 add check (taken() = id - 1)
 insert into seat values (1, 1), (2, 1), (3, 2), (4, 1), (5, 2) on conflict do nothing
+
+-- case: upsert-moves-onto-a-later-proposal
+create table t (id int primary key, n int)
+K: alter table t set (distribute_by = id, partitions = 2)
+insert into t values (1, 0)
+insert into t values (1, 3), (3, 3), (5, 5) on conflict (id) do update set id = excluded.n
+select * from t order by id
+
+-- case: transition-trigger-of-another-event
+create table t (gone int, id int primary key, n int); alter table t drop gone; insert into t values (1, 1)
+K: alter table t set (distribute_by = id, partitions = 2)
+create function see() returns trigger language plpgsql as $$ begin return null; end $$
+create trigger a after insert on t referencing new table as fresh for each row execute function see()
+K: update t_p0 set n = n + (random() * 0)::int
+
+-- case: row-moved-by-trigger-is-updated-once
+create table t (id int, k int, n int, primary key (id, k)) partition by list (k)
+create table t1 partition of t for values in (1); create table t2 partition of t for values in (2)
+create function f() returns trigger language plpgsql as $$ begin new.k := 2; return new; end $$
+create trigger f before update on t1 for each row execute function f()
+insert into t values (1, 1, 0), (2, 2, 0)
+update t set n = n + 1
+select * from t order by id
