@@ -21,18 +21,13 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
+#include "base/own_program.h"
 #include "manager_login.h"
-
-/* How application_name begins, and that of logical backups. */
-#define OWN_NAME "kluster"
-#define OWN_DUMP "pg_dump of kluster"
 
 bool
 kluster_is_manager(const Port *port)
 {
-	return port->application_name != NULL &&
-		   (strncmp(port->application_name, OWN_NAME, strlen(OWN_NAME)) == 0 ||
-			strcmp(port->application_name, OWN_DUMP) == 0) &&
+	return kluster_program_named(port->application_name) != KLUSTER_APPLICATION &&
 		   superuser_arg(get_role_oid(port->user_name, true));
 }
 

@@ -35,12 +35,12 @@ async function crashAt(place: string, statements: string): Promise<Client> {
   return eventually('the node is back', () => node.session().catch(() => undefined));
 }
 
-async function expectLockUntilCommit(rival?: Client): Promise<void> {
+async function expectLockUntilCommit(rival?: () => Promise<Client>): Promise<void> {
   const here = await crashAt(
     'after_decision',
     'SELECT pg_advisory_xact_lock(1); INSERT INTO one VALUES (1); INSERT INTO two VALUES (1)',
   );
-  const session = rival ?? here;
+  const session = (await rival?.()) ?? here;
   expect(await outcomeOf(session.query("SET lock_timeout = '3s'; SELECT pg_advisory_xact_lock(1)"))).toBe(
     '55P03',
   );
@@ -59,6 +59,9 @@ async function expectLockUntilCommit(rival?: Client): Promise<void> {
 test('an advisory lock of the only node lasts until its transaction has committed', () =>
   expectLockUntilCommit());
 
+test('it also lasts over an orderly restart', () =>
+  expectLockUntilCommit(() => node.postgres.restart().then(() => node.session())));
+
 test('changes of large objects of an earlier version survive a crash before the local commit', async () => {
   const before = await node.session();
   await before.query('SELECT lo_unlink(lo_create(0))');
@@ -74,6 +77,36 @@ test('changes of large objects of an earlier version survive a crash before the 
     .poll(() => valueOf(after, 'SELECT count(*) FROM ONLY pg_largeobject_metadata'), patiently)
     .toBe('0');
   expect(await valueOf(after, objects)).toBe('1new1');
+});
+
+test('an event trigger reads and writes the large object of its statement', async () => {
+  const session = await node.session();
+  await session.query("SELECT lo_from_bytea(7, 'ab')");
+  await session.query(`BEGIN; CREATE FUNCTION doubles() RETURNS event_trigger LANGUAGE plpgsql
+      AS $$ BEGIN PERFORM lo_put(7, 2, lo_get(7)); END $$;
+    CREATE EVENT TRIGGER doubles ON ddl_command_end WHEN TAG IN ('COMMENT') EXECUTE FUNCTION doubles()`);
+  await session.query("COMMENT ON LARGE OBJECT 7 IS '!'");
+  expect(
+    await valueOf(session, "SELECT encode(lo_get(7), 'escape') || obj_description(7, 'pg_largeobject')"),
+  ).toBe('abab!');
+  await session.query('ROLLBACK; SELECT lo_unlink(7)');
+});
+
+test('a serializable transaction does not commit after set_config() has reset its level', async () => {
+  const session = await node.session();
+  await session.query('BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE two; INSERT INTO one VALUES (77)');
+  expect(
+    await outcomeOf(session.query("SELECT set_config('transaction_isolation', NULL, true); COMMIT")),
+  ).toBe('0A000');
+  expect(await valueOf(await node.session(), 'SELECT count(*) FROM one WHERE n = 77')).toBe('0');
+});
+
+test.each(['NOT NULL', 'DEFAULT 7'])('a dump keeps %s of a single part', async (rule) => {
+  const session = await node.session();
+  await session.query('CREATE TABLE uneven (id int, n int) WITH (distribute_by = id, partitions = 2)');
+  await session.query(`ALTER TABLE uneven_p0 ALTER n SET ${rule}`);
+  expect(await run('pg_dump', '--schema-only', '--table=uneven*', 'postgres')).toContain(rule);
+  await session.query('DROP TABLE uneven');
 });
 
 test('ANALYZE within the sample of a VACUUM is refused', async () => {
@@ -216,6 +249,7 @@ describe('with two nodes', () => {
   });
 
   test('the other node waits for the advisory lock of a crashed one', async () => {
-    await expectLockUntilCommit(await other.session());
+    const rival = await other.session();
+    await expectLockUntilCommit(() => Promise.resolve(rival));
   });
 });

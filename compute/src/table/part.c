@@ -6,6 +6,7 @@
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
+#include "base/own_program.h"
 #include "catalog/dependency.h"
 #include "catalog/pg_attrdef.h"
 #include "catalog/pg_class.h"
@@ -24,10 +25,8 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "base/stored_expressions.h"
 #include "table/part.h"
-
-/* The beginning of the application_name. */
-#define MANAGER "kluster"
 
 void
 kluster_mark_as_part(Oid table, Oid partition)
@@ -213,10 +212,42 @@ kluster_has_own_object(Oid part, ObjectAddress *object)
 	return found || GetComment(part, RelationRelationId, 0) != NULL;
 }
 
+static List *
+default_of(const FormData_pg_attribute *column)
+{
+	return kluster_stored_expressions(AttrDefaultRelationId,
+									  GetAttrDefaultOid(column->attrelid, column->attnum));
+}
+
+const char *
+kluster_own_column_rule(Oid part)
+{
+	Oid table = kluster_table_of_part(part);
+	HeapTuple row;
+
+	for (AttrNumber number = 1;
+		 (row = SearchSysCacheCopy2(ATTNUM, ObjectIdGetDatum(part), Int16GetDatum(number))) != NULL; number++)
+	{
+		Form_pg_attribute own = (Form_pg_attribute) GETSTRUCT(row);
+		HeapTuple inherited = SearchSysCacheCopyAttName(table, NameStr(own->attname));
+		Form_pg_attribute whole = inherited == NULL ? NULL : (Form_pg_attribute) GETSTRUCT(inherited);
+
+		if (whole == NULL)
+			continue;
+		if (own->attnotnull && !whole->attnotnull)
+			return psprintf("NOT NULL of column \"%s\"", NameStr(own->attname));
+		if (own->atthasdef && own->attgenerated == '\0' && !equal(default_of(own), default_of(whole)))
+			return psprintf("the default of column \"%s\"", NameStr(own->attname));
+	}
+	return NULL;
+}
+
 bool
 kluster_manages_parts(void)
 {
-	return application_name != NULL && strncmp(application_name, MANAGER, strlen(MANAGER)) == 0 &&
+	KlusterProgram program = kluster_program_named(application_name);
+
+	return program != KLUSTER_APPLICATION && program != KLUSTER_BACKUP_DUMP &&
 		   superuser_arg(GetSessionUserId());
 }
 

@@ -38,6 +38,9 @@ extern const PartitionBoundSpec *kluster_bound_of(Oid part);
  */
 extern bool kluster_has_own_object(Oid part, ObjectAddress *object);
 
+/* Describes a NOT NULL or a default that the part has and its table has not; NULL: none. */
+extern const char *kluster_own_column_rule(Oid part);
+
 /* Does the relation have parts? */
 extern bool kluster_is_distributed(Oid relid);
 

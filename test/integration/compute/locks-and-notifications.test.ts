@@ -322,6 +322,9 @@ describe('a notification', () => {
     );
     await rowsAt(node, 1, `KILL ${String(branch?.['id'])}`);
     expect(await outcomeOf(a.query('COMMIT'))).toMatch(/^08/u);
+    await a.query(`BEGIN; NOTIFY news, 'failed by ON COMMIT';
+      CREATE TEMP TABLE head (id int PRIMARY KEY) ON COMMIT DELETE ROWS; CREATE TEMP TABLE line (id int REFERENCES head)`);
+    expect(await outcomeOf(a.query('COMMIT'))).toBe('0A000');
     await a.query("NOTIFY news, 'next'");
     await expect.poll(() => heard, patiently).toEqual(['next']);
   });

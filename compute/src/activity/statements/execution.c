@@ -21,6 +21,7 @@
 #include "activity/statements/allowance.h"
 #include "activity/statements/execution.h"
 #include "activity/statements/totals.h"
+#include "base/own_program.h"
 #include "remote/statements/session_rows.h"
 
 /* A statement is a newcomer until it has so many samples. */
@@ -117,10 +118,12 @@ kluster_follow_role(void)
 bool
 kluster_is_tracked_session(void)
 {
+	KlusterProgram program;
+
 	if (unlikely(role.id != GetOuterUserId()))
 		follow_login();
-	return !role.is_service && !(role.is_superuser && (strcmp(application_name, "kluster") == 0 ||
-													   strcmp(application_name, "pg_dump of kluster") == 0));
+	program = role.is_superuser ? kluster_program_named(application_name) : KLUSTER_APPLICATION;
+	return !role.is_service && program != KLUSTER_MANAGER && program != KLUSTER_BACKUP_DUMP;
 }
 
 static Size

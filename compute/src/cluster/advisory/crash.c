@@ -3,10 +3,13 @@
  */
 #include "postgres.h"
 
+#include <fcntl.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "common/controldata_utils.h"
 #include "miscadmin.h"
+#include "storage/fd.h"
 #include "storage/proc.h"
 #include "storage/shmem.h"
 
@@ -21,19 +24,36 @@
 /* The manager finishes the transaction of a lost compute node in this time. */
 #define MOST_MILLISECONDS 60000
 
+/* In the data directory, from the start after a crash until it is settled. The control file forgets it at a clean shutdown. */
+#define MARKER "kluster_unsettled_crash"
+
 /* Unix time of the start after a crash; 0: settled. */
 static volatile uint32 *restarted_at = NULL;
+
+/* A full disk must not prevent the start. */
+static void
+leave_marker(void)
+{
+	int file = BasicOpenFile(MARKER, O_WRONLY | O_CREAT);
+
+	if (file < 0 || close(file) != 0 || fsync_fname_ext(".", true, false, LOG) != 0)
+		ereport(LOG, (errcode_for_file_access(), errmsg("could not create file \"%s\": %m", MARKER)));
+}
 
 static void
 begin(void)
 {
 	bool found;
 	bool is_intact;
+	bool has_crashed;
 
 	restarted_at = ShmemInitStruct("kluster crash", sizeof(uint32), &found);
-	if (!found)
-		*restarted_at =
-			get_controlfile(DataDir, &is_intact)->state == DB_SHUTDOWNED ? 0 : (uint32) time(NULL);
+	if (found)
+		return;
+	has_crashed = get_controlfile(DataDir, &is_intact)->state != DB_SHUTDOWNED;
+	if (has_crashed)
+		leave_marker();
+	*restarted_at = has_crashed || access(MARKER, F_OK) == 0 ? (uint32) time(NULL) : 0;
 }
 
 void
@@ -59,6 +79,7 @@ kluster_check_crash_settled(void)
 		if (kluster_has_prepared(topology->shards[i].id, topology->comp_id, *restarted_at))
 			return false;
 	*restarted_at = 0;
+	(void) unlink(MARKER);
 	return true;
 }
 

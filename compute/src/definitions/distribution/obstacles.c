@@ -228,6 +228,7 @@ static void
 check_part(Relation table, Oid partition)
 {
 	const char *name = RelationGetRelationName(table);
+	const char *own = kluster_own_column_rule(partition);
 	ObjectAddress object;
 
 	if (!OidIsValid(kluster_table_of_part(partition)))
@@ -238,11 +239,12 @@ check_part(Relation table, Oid partition)
 				 errdetail("All partitions would be replaced."),
 				 errhint("Detach it, or hand it over with SET (partitions = <the present number>).")));
 	if (kluster_has_own_object(partition, &object))
+		own = OidIsValid(object.classId) ? getObjectDescription(&object, false) : "a comment";
+	if (own != NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST),
 				 errmsg("cannot change the distribution of table \"%s\": %s belongs to its partition \"%s\"",
-						name, OidIsValid(object.classId) ? getObjectDescription(&object, false) : "a comment",
-						get_rel_name(partition)),
+						name, own, get_rel_name(partition)),
 				 errdetail("All partitions are replaced, so it would be lost."),
 				 errhint("Drop it, or define it for the table.")));
 }

@@ -18,6 +18,7 @@
 #include "base/compat.h"
 #include "base/ddl_settings.h"
 #include "base/elevation.h"
+#include "base/own_program.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_entry.h"
 #include "definitions/log/ddl_snapshot.h"
@@ -26,10 +27,6 @@
 
 /* The manager stores -1 for a node that must not use a snapshot. */
 #define WHOLE_LOG PG_UINT64_MAX
-
-/* Values of application_name. */
-#define MANAGER "kluster"
-#define READER "kluster definitions"
 
 uint64
 kluster_choose_snapshot(uint64 applied)
@@ -141,24 +138,18 @@ kluster_execute_for_snapshot(const RawStmt *statement, const char *source)
 	return true;
 }
 
-static bool
-is_application(const char *name)
-{
-	return application_name != NULL && strcmp(application_name, name) == 0;
-}
-
 void
 kluster_end_readers_of(const char *database)
 {
 	change_catalogs(psprintf("SELECT pg_terminate_backend(pid, 1000) FROM pg_stat_activity"
-							 " WHERE application_name = '" READER "' AND datid = %u",
+							 " WHERE application_name = '" KLUSTER_READER_NAME "' AND datid = %u",
 							 get_database_oid(database, true)));
 }
 
 bool
 kluster_reads_definitions(void)
 {
-	return is_application(READER) && superuser();
+	return kluster_program_named(application_name) == KLUSTER_DEFINITION_READER && superuser();
 }
 
 bool
@@ -177,7 +168,7 @@ void
 kluster_note_local_ddl(Node *statement)
 {
 	if (kluster_local_ddl && IsTransactionState() && !XactReadOnly && !creating_extension &&
-		MyBackendType == B_BACKEND && !is_application(MANAGER) &&
+		MyBackendType == B_BACKEND && kluster_program_named(application_name) != KLUSTER_MANAGER &&
 		OidIsValid(get_extension_oid("kluster", true)) && kluster_is_logged(statement))
 		kluster_store_local_change();
 }

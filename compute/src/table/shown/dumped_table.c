@@ -66,7 +66,8 @@ can_be_whole(Oid relid)
 		!has_plain_key(relid, key))
 		return false;
 	foreach(cell, parts)
-		if (kluster_has_own_object(lfirst_oid(cell), NULL))
+		if (kluster_has_own_object(lfirst_oid(cell), NULL) ||
+			kluster_own_column_rule(lfirst_oid(cell)) != NULL)
 			return false;
 	return true;
 }
