@@ -34,14 +34,9 @@ interface Where {
 }
 
 export async function startS3({ hostaddr, port }: Where): Promise<VaultServer<S3Address>> {
-  const program = join(packageRoot(), 'node_modules/s3rver/bin/s3rver.js');
-  const where = [
-    `--directory=${await scratchDirectory()}`,
-    `--address=${hostaddr}`,
-    `--port=${String(port)}`,
-  ];
-  const server = spawn(process.execPath, [program, ...where, '--configure-bucket', 'backups'], {
-    stdio: 'ignore',
+  const program = join(packageRoot(), 'test/support/vaults/s3-server.mjs');
+  const server = spawn(process.execPath, [program, await scratchDirectory(), hostaddr, String(port)], {
+    stdio: ['ignore', 'ignore', 'inherit'],
   });
   const endpoint = `http://${hostaddr}:${String(port)}`;
   await answering(endpoint, server);
