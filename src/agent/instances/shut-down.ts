@@ -151,7 +151,7 @@ export async function endsInOrder(engine: EngineInstance): Promise<boolean> {
   const ask = engine.mayEndInOrder?.bind(engine);
   if (ask === undefined) return true;
   try {
-    return await withDeadline(closingMs, undefined, ask);
+    return await withDeadline(closingMs + (engine.lastTransactionsMs ?? 0), undefined, ask);
   } catch (error) {
     if (isDeadlineError(error)) return false;
     throw error;

@@ -304,6 +304,8 @@ export interface EngineInstance extends EngineCapabilities {
    * is always safe.
    */
   mayEndInOrder?(signal: AbortSignal): Promise<boolean>;
+  /** In ms; how long `mayEndInOrder` lets clients end their transactions. */
+  readonly lastTransactionsMs?: number;
   /** Exit code with which the process asks for an immediate restart. */
   readonly restartExitCode?: number;
   /**

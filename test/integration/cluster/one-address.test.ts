@@ -229,6 +229,8 @@ it('a pooler takes no new transaction while its node waits for open ones, and is
   await expect
     .poll(() => other.query('SELECT 1').then(() => '', String), patience)
     .toMatch(/shutting down|not queryable|terminated/);
+  // Longer than the agent lets other engines close.
+  await pause(7000);
   await holder.query('COMMIT');
   expect(await installation.ended(job)).toMatchObject({ status: 'done', notes: [] });
   expect(await installation.client.cluster(id)).toMatchObject({

@@ -53,6 +53,7 @@ export class PgbouncerInstance implements EngineInstance {
   readonly mark: string;
   /** Ends all connections, as PostgreSQL's fast shutdown does. */
   readonly stopSignal = 'SIGQUIT';
+  readonly lastTransactionsMs = lastTransactionsMs;
   readonly keepsNoData = true;
   readonly passesTo: InstanceId;
   readonly exporter: EngineExporter;
