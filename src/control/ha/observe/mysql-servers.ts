@@ -3,7 +3,7 @@ import { withDeadline } from '../../../base/core/abort.ts';
 import type { MachineRoom } from '../../../base/core/agent-protocol.ts';
 import { KlusterError, errorText } from '../../../base/core/errors/kluster-error.ts';
 import { type ClusterId, type ShardId, metadataClusterId, metadataShardId } from '../../../base/core/ids.ts';
-import type { HostPort } from '../../../base/core/model.ts';
+import { type HostPort, type NodeStatus } from '../../../base/core/model.ts';
 import { withMysql } from '../../../base/engines/mysql/session/connection.ts';
 import type { Services } from '../../jobs/services.ts';
 
@@ -14,6 +14,7 @@ export interface MysqlServer extends HostPort {
   readonly clusterId: ClusterId;
   readonly shardId: ShardId;
   readonly agentPort: number | null;
+  readonly status?: NodeStatus;
 }
 
 const limits = { connectTimeoutMs: 5000, statementTimeoutMs: 5000 };

@@ -151,7 +151,15 @@ export class BinaryLogRoom {
     const asked = await Promise.all(asking);
     watched.answers = new Map(asked.map(({ node, answer }) => [colonAddress(node), answer]));
     const { awayMs = usualAwayMs } = this.#options;
-    const members = asked.map(({ node, settings, answer }): Member => ({
+    const data = asked.flatMap(({ node, settings }) =>
+      node.status === 'creating' ? [] : (settings?.executed ?? []),
+    );
+    // An emptied node needs a copy, and the job that makes it is a reader of its own.
+    const needsLogs = ({ node, answer }: (typeof asked)[number]): boolean =>
+      node.status !== 'creating' ||
+      data.length === 0 ||
+      data.some((set) => answer.settings?.executed.intersect(set).isEmpty !== true);
+    const members = asked.filter(needsLogs).map(({ node, settings, answer }): Member => ({
       name: `the node ${colonAddress(node)}`,
       has: answer.settings?.executed ?? GtidSet.empty,
       state: settings !== null ? 'present' : began - answer.at < awayMs ? 'away' : 'gone',
