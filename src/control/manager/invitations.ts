@@ -28,8 +28,15 @@ import {
 
 /** Settings that are the same for all managers of an installation. */
 const sharedConfig = Type.Object({
-  ...Type.Pick(homeConfigSchema, ['auth', 'tokens', 'names', 'applicationPassword', 'failover', 'retention'])
-    .properties,
+  ...Type.Pick(homeConfigSchema, [
+    'auth',
+    'tokens',
+    'names',
+    'applicationPassword',
+    'failover',
+    'retention',
+    'indexUpkeep',
+  ]).properties,
   /** The files of an operator's certificate are on one machine only, so other managers make certificates themselves. */
   tls: Type.Optional(Type.Literal('own')),
 });

@@ -48,6 +48,8 @@ const deleteCompPrepared = Type.Object({
   proxies: Type.Optional(Type.Array(instancePlace)),
   /** The remaining compute nodes. */
   others: Type.Array(namedComp),
+  /** Absent in jobs of earlier versions. */
+  drains: Type.Optional(Type.Boolean()),
 });
 
 type DeleteCompPrepared = Type.Static<typeof deleteCompPrepared>;
@@ -105,6 +107,7 @@ async function prepareDeleteComp(
     place: instancePlaceOf(comp),
     proxies: all.filter(({ compId }) => compId === comp.id).map((proxy) => instancePlaceOf(proxy)),
     others: compsToUpdate(comps.filter((other) => other !== comp)),
+    drains: true,
   };
 }
 
@@ -120,7 +123,7 @@ async function prepareDeleteComp(
 function deleteCompPlan(prepared: DeleteCompPrepared): Group<Services> {
   return serial('delete_comp', `delete ${prepared.comp.name} of ${prepared.clusterName}`, [
     pointOfNoReturn,
-    drain(prepared),
+    ...(prepared.drains === true ? [drain(prepared)] : []),
     ...deleteCompSteps(prepared),
     updateComputeNodes(prepared.others),
   ]);

@@ -2,27 +2,29 @@ import Type from 'typebox';
 import { snapshotDeadlineMs } from '../../base/core/definition-snapshot.ts';
 import { KlusterError } from '../../base/core/errors/kluster-error.ts';
 import { clusterId, computeNodeId } from '../../base/core/ids.ts';
-import type { ComputeNode } from '../../base/core/model.ts';
+import { colonAddress, type ComputeNode } from '../../base/core/model.ts';
 import { identifier } from '../../base/core/parameters/fields.ts';
 import { parasViolation } from '../../base/core/parameters/violation.ts';
-import { readLocalData } from '../../base/engines/postgres/local-data.ts';
 import { alteredSettings } from '../../base/engines/postgres/settings.ts';
 import { checkComputeNode } from '../ha/act/check-compute-node.ts';
+import { nodesLock } from '../jobs/job-shard.ts';
 import { defineMission } from '../jobs/mission.ts';
 import { pointOfNoReturn, serial, type Group } from '../jobs/plan.ts';
 import type { Services } from '../jobs/services.ts';
 import { admitChange, requireWholeCluster, type ShapeRules } from './clusters/admit-change.ts';
+import { KeptSettings, keptSettings, openSettings } from './clusters/kept-settings.ts';
+import { whyIrreplaceable, whyIrreplaceableIfAlive } from './clusters/local-data.ts';
 import type { Context } from './clusters/orders.ts';
 import { refreshSnapshot } from './clusters/refresh-snapshot.ts';
 import {
   awaitServing,
   definitionsDeadlineMs,
-  KeptSettings,
   remakeComputeNode,
   requireComputeNode,
   whileWithdrawn,
 } from './clusters/remake-compute-node.ts';
 import { namedComp } from './clusters/update-compute-nodes.ts';
+import { answerOf } from './nodes/held-by-others.ts';
 import { restartRetry } from './nodes/instances.ts';
 import { drainAndRestart } from './restarts/drain-compute-node.ts';
 import { besideSwitchovers } from './shared-locks.ts';
@@ -40,8 +42,6 @@ type RebuildParas = Type.Static<typeof RebuildParas>;
 const RebuildPrepared = Type.Object({ clusterId: Type.Integer(), comp: namedComp, settings: KeptSettings });
 type RebuildPrepared = Type.Static<typeof RebuildPrepared>;
 
-const mostNamed = 10;
-
 export const rebuildComp = defineMission<Services>()({
   jobType: 'rebuild_comp',
   aliases: [],
@@ -52,7 +52,11 @@ export const rebuildComp = defineMission<Services>()({
   prepared: RebuildPrepared,
   example: { cluster_id: '1', comp_id: '2' },
   doneText: 'OK',
-  admit: (services, paras) => admitChange(services, rulesOf(paras)),
+  async admit(services, paras) {
+    const admission = await admitChange(services, rulesOf(paras));
+    if (!admission.admitted) return admission;
+    return { admitted: true, locks: [...admission.locks, nodesLock(paras.cluster_id, 0)] };
+  },
   prepare,
   plan: (_, prepared) => planOf(prepared),
   attachment: () => ({}),
@@ -90,25 +94,39 @@ async function prepare(context: Context, paras: RebuildParas): Promise<RebuildPr
   return {
     clusterId: cluster.id,
     comp: { id: node.id, name: node.name },
-    settings: [...(await access.postgres(node, signal, alteredSettings))],
+    settings: keptSettings(services, await access.postgres(node, signal, alteredSettings)),
   };
 }
 
 /** @throws KlusterError definitions_not_applied */
-async function requireNoLocalData({ services, signal }: Context, node: ComputeNode): Promise<void> {
-  const { name, hostaddr, port } = node;
-  const access = await services.catalog.nodeAccess(node.clusterId, signal);
-  const local = await readLocalData({ hostaddr, port, ...access.account('compute_superuser') }, signal, {
-    withEmptyTables: false,
-  });
-  if (local.length > 0)
-    throw new KlusterError(
-      'definitions_not_applied',
-      `${name} is not made anew, because only this node has ${local.slice(0, mostNamed).join(', ')}: save these data, and drop them with kluster.local_ddl = on`,
-    );
+async function requireNoLocalData(
+  context: Context,
+  node: ComputeNode,
+  ask = whyIrreplaceable,
+): Promise<void> {
+  const why = await ask(context, node);
+  if (why !== null)
+    throw new KlusterError('definitions_not_applied', `${node.name} is not made anew, because ${why}`);
 }
 
-function planOf({ clusterId: cluster, comp, settings }: RebuildPrepared): Group<Services> {
+/** The emptied node must read all shards before it serves. */
+async function requirePrimaries(
+  { services: { catalog }, signal }: Context,
+  node: ComputeNode,
+): Promise<void> {
+  const access = await catalog.nodeAccess(node.clusterId, signal);
+  const nodes = await catalog.readStorageNodes({ clusterId: node.clusterId }, signal);
+  for (const primary of nodes.filter(({ memberState }) => memberState === 'source')) {
+    const ping = () => access.mysql(primary, signal, (session) => session.query('SELECT 1'));
+    if ((await answerOf(signal, ping)) === null)
+      throw new KlusterError(
+        'definitions_not_applied',
+        `${node.name} is not made anew, because the primary ${colonAddress(primary)} does not answer: repair its shard first`,
+      );
+  }
+}
+
+function planOf({ clusterId: cluster, comp, settings: kept }: RebuildPrepared): Group<Services> {
   return serial('rebuild_comp', `make ${comp.name} anew`, [
     besideSwitchovers({
       kind: 'step',
@@ -122,6 +140,7 @@ function planOf({ clusterId: cluster, comp, settings }: RebuildPrepared): Group<
         const isRequired = node.status === 'active';
         await refreshSnapshot(context, clusterId(cluster), { isUrgent: true, without: comp.id, isRequired });
         await requireNoLocalData(context, node);
+        await requirePrimaries(context, node);
         return null;
       },
     }),
@@ -134,12 +153,14 @@ function planOf({ clusterId: cluster, comp, settings }: RebuildPrepared): Group<
       deadlineMs: definitionsDeadlineMs,
       async run(context) {
         const node = await requireComputeNode(context, computeNodeId(comp.id));
-        const remaking = { settings, key: `rebuild-${String(context.jobId)}` };
+        const settings = openSettings(context.services, kept);
         await whileWithdrawn(context, node, async () => {
-          await drainAndRestart(context, { ...node, nodeId: node.id }, () =>
-            remakeComputeNode(context, node, remaking),
-          );
-          await awaitServing(context, node.id, { isWithdrawn: true });
+          await drainAndRestart(context, { ...node, nodeId: node.id }, async () => {
+            // Transactions have committed during the drain. An earlier attempt may have left the node stopped.
+            await requireNoLocalData(context, node, whyIrreplaceableIfAlive);
+            await remakeComputeNode(context, node, { settings, key: `rebuild-${String(context.jobId)}` });
+          });
+          await awaitServing(context, node.id, { settings, isWithdrawn: true });
         });
         await checkComputeNode(context.services.catalog, node.id, context.signal);
         return null;

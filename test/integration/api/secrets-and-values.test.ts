@@ -13,6 +13,7 @@ import { kluster } from '../../support/command-line.ts';
 import { startWebhookReceiver } from '../../support/fakes/webhook-receiver.ts';
 import { startSourceServer } from '../../support/import/source-server.ts';
 import { TestInstallation } from '../../support/installation.ts';
+import { onMetadata } from '../../support/nothing-left.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 /** Where secrets and the values of applications arrive, and what proxies and poolers let an application do. */
@@ -94,6 +95,8 @@ describe('variables', () => {
     const paras = { cluster_id: id, machine_type: 'computer', variable, value: '' };
     const job = await installation.done('set_cluster_variable', paras);
     expect(JSON.stringify(await viewer.job(job.job_id))).not.toContain('Rt5Nc8Kd3');
+    const records = await onMetadata(installation, (session) => session.query('SELECT * FROM kluster_jobs'));
+    expect(JSON.stringify(records)).not.toContain('Rt5Nc8Kd3');
   });
 
   it('quotes and backslashes stay part of a value', async () => {

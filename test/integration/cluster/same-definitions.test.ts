@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { begunSnapshot } from '../../../src/base/engines/postgres/definitions.ts';
+import { alteredSettings } from '../../../src/base/engines/postgres/settings.ts';
 import type { SqlSession } from '../../../src/base/engines/sql.ts';
 import { CatalogProbe } from '../../support/catalog/catalog-probe.ts';
 import { TestInstallation } from '../../support/installation.ts';
@@ -77,13 +78,18 @@ beforeAll(async () => {
   await run(
     0,
     `CREATE TABLE t (id serial PRIMARY KEY, name text); CREATE UNIQUE INDEX ON t (lower(name)); INSERT INTO t (name) VALUES ('Ann');
-     CREATE MATERIALIZED VIEW m AS TABLE t; CREATE VIEW v AS TABLE t; SELECT lo_from_bytea(4711, 'kept')`,
+     CREATE MATERIALIZED VIEW m AS TABLE t; CREATE VIEW v AS TABLE t; SELECT lo_from_bytea(4711, 'kept');
+     CREATE TEXT SEARCH CONFIGURATION mine (COPY = english)`,
   );
 });
 afterAll(async () => {
   await probe?.close();
   await installation?.close();
 });
+
+async function expectSearchConfiguration(index: number): Promise<void> {
+  expect((await on(index, alteredSettings)).get('default_text_search_config')).toBe('public.mine');
+}
 
 async function expectWorking(index: number, id = cluster): Promise<void> {
   expect(await run(index, 'SELECT name FROM m JOIN v USING (name)', id)).toEqual([{ name: 'Ann' }]);
@@ -103,11 +109,16 @@ test('a node that cannot apply a statement is made anew from a snapshot, with an
   await probe.close();
   probe = await CatalogProbe.open(installation.home);
   await run(1, "ALTER SYSTEM SET work_mem = '7MB'");
+  await run(1, "ALTER SYSTEM SET primary_conninfo = 'password=Hn4Tq9'");
+  for (const index of [0, 1]) await run(index, "ALTER SYSTEM SET default_text_search_config = 'public.mine'");
   await run(0, 'CREATE TABLE obstacle AS SELECT 1 AS a');
   await expectRepaired(1);
   expect(await run(1, "SELECT a, current_setting('work_mem') AS kept FROM obstacle")).toEqual([
     { a: 1, kept: '7MB' },
   ]);
+  await expectSearchConfiguration(1);
+  expect(await run(1, 'SHOW primary_conninfo')).toEqual([{ primary_conninfo: 'password=Hn4Tq9' }]);
+  expect(await probe.rows("SELECT job_id FROM kluster_jobs WHERE prepared LIKE '%Hn4Tq9%'")).toEqual([]);
   const { jobs } = await installation.client.jobs();
   expect((await installation.ended(Number(jobs[0]?.job_id))).notes).toEqual([]);
   expect(await on(1, begunSnapshot)).toBeGreaterThan(0);
@@ -146,5 +157,6 @@ test('a new node takes the whole log if its snapshot gives other definitions', a
   await installation.done('add_comps', { cluster_id: cluster, comps: '1' });
   expect(await on(2, begunSnapshot)).toBe(-1);
   await expectWorking(2);
+  await expectSearchConfiguration(2);
   await expect.poll(findings, patiently).toBe('[]');
 });

@@ -12,7 +12,7 @@ import { updateComputeNode } from '../clusters/update-compute-nodes.ts';
 import { startProxies } from '../proxies/start-proxies.ts';
 import { recordedComps, stepPaths, type AddCompsPrepared } from './prepared.ts';
 import { activate } from './steps/activate.ts';
-import { copyVariables } from './steps/copy-variables.ts';
+import { copiedVariables, copyVariables } from './steps/copy-variables.ts';
 import { recordComps } from './steps/record-comps.ts';
 import { besideSwitchovers } from '../shared-locks.ts';
 
@@ -43,7 +43,9 @@ export function addCompsPlan(prepared: AddCompsPrepared): Group<Services> {
           deadlineMs: definitionsDeadlineMs,
           async run(context: Context) {
             await connectComputeNode(context.services, idOf(index)(context), context.signal);
-            await awaitServing(context, idOf(index)(context));
+            await awaitServing(context, idOf(index)(context), {
+              settings: copiedVariables(context, prepared),
+            });
             return null;
           },
         }),

@@ -28,4 +28,5 @@ export const recordedComps = Type.Object({ comps: Type.Array(namedComp) });
 export const stepPaths = {
   computeNode: (index: number) => `add_comps/install/comp_${String(index)}`,
   record: 'add_comps/record',
+  variables: 'add_comps/variables',
 } as const;

@@ -1,5 +1,4 @@
 import { randomUUID } from 'node:crypto';
-import Type, { type Static } from 'typebox';
 import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import type { ComputeNodeId } from '../../../base/core/ids.ts';
 import type { ComputeNode } from '../../../base/core/model.ts';
@@ -9,20 +8,19 @@ import {
   readFailingDefinition,
 } from '../../../base/engines/postgres/definitions.ts';
 import { definePoolerRole } from '../../../base/engines/postgres/pooler-role.ts';
-import { alteredSettings, alterSystem } from '../../../base/engines/postgres/settings.ts';
+import { alteredSettings } from '../../../base/engines/postgres/settings.ts';
 import { definedNodes } from '../../ha/observe/compare-definitions.ts';
 import { connectComputeNode } from './connect-compute-node.ts';
+import { completeSettings, giveSettings } from './give-settings.ts';
 import type { Context } from './orders.ts';
 import { refreshSnapshot } from './refresh-snapshot.ts';
 
 /** In ms without progress. A compute node shows none while it loads a snapshot. */
 export const definitionsDeadlineMs = 24 * 3_600_000;
 
-/** Those of ALTER SYSTEM. */
-export const KeptSettings = Type.Array(Type.Tuple([Type.String(), Type.String()]));
-
 interface Remaking {
-  readonly settings: Static<typeof KeptSettings>;
+  /** Those of ALTER SYSTEM. */
+  readonly settings: ReadonlyMap<string, string>;
   /** The data are deleted once for each key. */
   readonly key: string;
   readonly usesWholeLog?: boolean;
@@ -46,21 +44,16 @@ export async function remakeComputeNode(
 ): Promise<void> {
   const { services, signal } = context;
   const { database, proxies } = services.catalog;
-  const agent = services.agents.of(node);
-  await agent.remake(node.instanceId, key, { signal });
+  await services.agents.of(node).remake(node.instanceId, key, { signal });
   context.faultPoint('remade');
   const access = await services.catalog.nodeAccess(node.clusterId, signal);
   const beside = await database.read((sql) => proxies.list(sql, node.clusterId), signal);
   await access.postgres(node, signal, async (session) => {
     if (usesWholeLog) await forbidSnapshots(session);
-    for (const [name, value] of settings) await alterSystem(session, name, value);
     if (beside.some(({ compId, protocol }) => compId === node.id && protocol === 'postgres'))
       await definePoolerRole(session);
   });
-  if (settings.length > 0) {
-    await agent.stop(node.instanceId, 'fast', { signal });
-    await agent.start(node.instanceId, { signal });
-  }
+  await giveSettings(context, node, settings);
   await connectComputeNode(services, node.id, signal);
 }
 
@@ -80,6 +73,12 @@ export async function whileWithdrawn(
   }
 }
 
+interface Serving {
+  /** Those that it must have in the end. */
+  readonly settings?: ReadonlyMap<string, string>;
+  readonly isWithdrawn?: boolean;
+}
+
 /**
  * For a compute node that no application has used. If it fails at an entry, it is made again from a new snapshot; and if this does
  * not help, from the whole log.
@@ -88,23 +87,29 @@ export async function whileWithdrawn(
 export async function awaitServing(
   context: Context,
   id: ComputeNodeId,
-  { isWithdrawn = false } = {},
+  { settings: given, isWithdrawn = false }: Serving = {},
 ): Promise<void> {
   const { services, signal } = context;
   const node = await requireComputeNode(context, id);
   const cluster = await definedNodes(services.catalog, node.clusterId, signal);
   const access = await services.catalog.nodeAccess(node.clusterId, signal);
-  const awaitLog = async (): Promise<void> => cluster.awaitEntry(node, await cluster.lastEntry());
+  const settings = new Map(given);
+  const awaitLog = async (): Promise<void> => {
+    const entry = await cluster.lastEntry();
+    await cluster.awaitEntry(node, entry);
+    if (await completeSettings(context, node, settings)) await cluster.awaitEntry(node, entry);
+  };
   for (const mayRefresh of [cluster.nodes.some((other) => other.id !== id), false]) {
     try {
       return await awaitLog();
     } catch (error) {
       if (!(error instanceof KlusterError) || error.kind !== 'definitions_not_applied') throw error;
-      const { failing, snapshot, settings } = await access.postgres(node, signal, async (session) => ({
+      const { failing, snapshot, altered } = await access.postgres(node, signal, async (session) => ({
         failing: await readFailingDefinition(session),
         snapshot: await begunSnapshot(session),
-        settings: [...(await alteredSettings(session))],
+        altered: await alteredSettings(session),
       }));
+      for (const [name, value] of altered) settings.set(name, value);
       const usesWholeLog = !mayRefresh || failing?.id === snapshot;
       if (failing === null || (usesWholeLog && snapshot <= 0)) throw error;
       await context.note(

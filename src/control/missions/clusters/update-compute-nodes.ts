@@ -43,6 +43,12 @@ export function updateComputeNode(
     deadlineMs: updateDeadlineMs,
     async run(context) {
       const { catalog } = context.services;
+      const node = await catalog.database.read(
+        (sql) => catalog.computeNodes.find(sql, idOf(context)),
+        context.signal,
+      );
+      // Another job may have begun to make it anew. It must get its roles before its topology.
+      if (node?.status === 'manual_stop') return { told: false };
       try {
         await tell(catalog, idOf(context), context.signal);
         return { told: true };

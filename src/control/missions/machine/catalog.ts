@@ -14,9 +14,16 @@ export function machinesOf(services: Services, hostaddr: string): Promise<readon
   return database.read((sql) => machines.list(sql, { hostaddr }));
 }
 
-/** They may go down at any time, so nothing must depend on them. */
+/** They may go down at any time, so nothing must depend on them. A replacement keeps the time of a drain. */
 export const drainedAmong = (machines: readonly Machine[]): ReadonlySet<string> =>
-  new Set(machines.filter(({ absence }) => absence?.reason === 'drained').map(({ hostaddr }) => hostaddr));
+  new Set(
+    machines
+      .filter(
+        ({ absence }) =>
+          absence?.reason === 'drained' || (absence?.reason === 'replacing' && absence.quietUntil > 0),
+      )
+      .map(({ hostaddr }) => hostaddr),
+  );
 
 export async function drainedHosts(
   { catalog }: Services,

@@ -1,6 +1,7 @@
 import Type from 'typebox';
 import { choice, identifier, text } from '../../../base/core/parameters/fields.ts';
 import { isPlainSetting } from '../../../base/core/parameters/secrecy.ts';
+import { KeptValue } from '../clusters/kept-settings.ts';
 import { manualSwitchPrepared } from '../manual-switch/parameters.ts';
 import { resizePrepared } from '../resize-cluster/prepared.ts';
 import { restartedNode } from '../restarts/restart.ts';
@@ -60,8 +61,8 @@ export type VariableChange = Omit<SetClusterVariableParas, 'value'> & { readonly
 /** A variable of one node before the change. */
 const formerVariable = Type.Object({
   /** Persisted value, used after a restart; null if none was set. */
-  persisted: Type.Union([Type.String(), Type.Null()]),
-  value: Type.String(),
+  persisted: Type.Union([KeptValue, Type.Null()]),
+  value: KeptValue,
 });
 
 const settableNode = Type.Object({ ...restartedNode.properties, before: formerVariable });

@@ -4,6 +4,7 @@ import { serverSettings } from '../../../base/engines/server-settings.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
 import { parallel, serial, type Group, type Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
+import { openValue } from '../clusters/kept-settings.ts';
 import { answerOf } from '../nodes/held-by-others.ts';
 import { restartRetry } from '../nodes/instances.ts';
 import { resizeSteps } from '../resize-cluster/plan.ts';
@@ -58,6 +59,11 @@ const targetOf = ({ prepared, shardId }: Order, node: SettableNode) => ({
   shardId,
 });
 
+const formerOf = ({ services }: Context, { before: { persisted, value } }: SettableNode) => ({
+  persisted: persisted === null ? null : openValue(services, persisted),
+  value: openValue(services, value),
+});
+
 async function onServer(
   context: Context,
   { prepared }: Order,
@@ -96,7 +102,9 @@ function changeStep(order: Order, node: SettableNode): Step<Services> {
     async undo(context) {
       const { signal } = context;
       const restored = await answerOf(signal, async () => {
-        await onServer(context, order, node, (session) => settings.restore(session, variable, node.before));
+        await onServer(context, order, node, (session) =>
+          settings.restore(session, variable, formerOf(context, node)),
+        );
         return true;
       });
       if (restored === null) await restoreStopped(context, order, node);
@@ -107,7 +115,7 @@ function changeStep(order: Order, node: SettableNode): Step<Services> {
 
 /** The server may have failed to start because of the new value. */
 async function restoreStopped(context: Context, order: Order, node: SettableNode): Promise<void> {
-  const former = { name: order.prepared.variable, value: node.before.persisted };
+  const former = { name: order.prepared.variable, value: formerOf(context, node).persisted };
   await restartNode(context, targetOf(order, node), {
     reason: 'undo',
     whileStopped: ({ services, signal }) =>

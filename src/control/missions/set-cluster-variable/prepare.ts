@@ -8,6 +8,7 @@ import {
   type ClusterEngine,
 } from '../../../base/engines/server-settings.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
+import { keptValue } from '../clusters/kept-settings.ts';
 import type { Context } from '../clusters/orders.ts';
 import { prepareResize } from '../resize-cluster/prepare.ts';
 import { changedNodes } from '../resize-cluster/prepared.ts';
@@ -125,10 +126,11 @@ async function settable(
   { cluster, engine, variable }: Wanted,
 ): Promise<SettableNode> {
   const access = await services.catalog.nodeAccess(cluster, signal);
-  const before = await access[engine](node, signal, (session) =>
+  const { persisted, value } = await access[engine](node, signal, (session) =>
     serverSettings[engine].former(session, variable),
   );
-  return { ...node, before };
+  const keep = (text: string) => keptValue(services, variable, text);
+  return { ...node, before: { persisted: persisted === null ? null : keep(persisted), value: keep(value) } };
 }
 
 async function withoutRestart({ services, signal }: Context, shard: Shard): Promise<ShardRestart> {

@@ -10,6 +10,7 @@ import type { Step } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { outputOf } from '../attachment-parts.ts';
 import { childJob } from '../child-job.ts';
+import { whyIrreplaceableIfAlive } from '../clusters/local-data.ts';
 import type { Context } from '../clusters/orders.ts';
 import { registeredCluster, stepPaths } from '../create-cluster/prepared.ts';
 import { lastingShards, passingServers } from './passing-servers.ts';
@@ -36,15 +37,18 @@ export type Change = Type.Static<typeof Change>;
 
 /** The parameters of a change, with the ids of what the cluster has now. */
 export async function parasOf(
-  { services: { catalog }, signal }: Scope,
+  scope: Scope,
   cluster: ClusterId,
   { jobType, paras, shard: place }: Change,
 ): Promise<JsonObject> {
+  const {
+    services: { catalog },
+    signal,
+  } = scope;
+  const common = { ...paras, cluster_id: cluster };
+  if (jobType === 'delete_comp') return { ...common, comp_id: await spareComp(scope, cluster) };
+  if (place === undefined) return common;
   return catalog.database.read(async (sql) => {
-    const common = { ...paras, cluster_id: cluster };
-    if (jobType === 'delete_comp')
-      return { ...common, comp_id: spare(await catalog.computeNodes.list(sql, { clusterId: cluster }))?.id };
-    if (place === undefined) return common;
     const shard = (await lastingShards(catalog, sql, cluster, await passingServers(sql)))[place];
     if (shard === undefined)
       throw new KlusterError('shard_not_found', `cluster ${String(cluster)} has lost a shard meanwhile`);
@@ -60,6 +64,15 @@ const spare = <Node extends { readonly id: number; readonly status: string }>(
   nodes: readonly Node[],
 ): Node | undefined =>
   nodes.toSorted((a, b) => Number(a.status === 'active') - Number(b.status === 'active') || b.id - a.id)[0];
+
+/** Nobody has named this node, so nobody has agreed to lose its data. */
+async function spareComp(scope: Scope, cluster: ClusterId): Promise<number | undefined> {
+  const comp = spare(await scope.services.catalog.readComputeNodes({ clusterId: cluster }, scope.signal));
+  if (comp === undefined) return undefined;
+  const why = await whyIrreplaceableIfAlive(scope, comp);
+  if (why === null) return comp.id;
+  throw new KlusterError('definitions_not_applied', `${comp.name} is not deleted, because ${why}`);
+}
 
 export interface ChangeOrder {
   readonly key: string;

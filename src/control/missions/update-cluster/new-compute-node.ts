@@ -75,7 +75,7 @@ export async function makeComputeNode(context: Context, made: NewComputeNode): P
     // The new version may refuse statements of the log whose objects are gone.
     await refreshSnapshot(context, clusterId(made.clusterId), { isUrgent: true });
     await connectComputeNode(services, node.id, signal);
-    await awaitServing(context, node.id);
+    await awaitServing(context, node.id, { settings: await oldSettings(context, made) });
     await requireDefinitions(context, made, node);
   } catch (error) {
     if (signal.aborted || isPassingFault(error)) throw error;
@@ -144,22 +144,23 @@ async function start(context: Context, made: NewComputeNode): Promise<Pick<Compu
   return { id: recorded.id, hostaddr, port };
 }
 
-async function copySettings(context: Context, made: NewComputeNode, at: HostPort): Promise<void> {
-  const { services, signal } = context;
-  const { old, successor } = made;
+async function oldSettings(
+  { services, signal }: Context,
+  made: NewComputeNode,
+): Promise<ReadonlyMap<string, string>> {
   const access = await services.catalog.nodeAccess(clusterId(made.clusterId), signal);
+  return access.postgres(made.old, signal, alteredSettings);
+}
+
+async function copySettings(context: Context, made: NewComputeNode, at: HostPort): Promise<void> {
+  const { successor } = made;
   const node = {
     ...at,
     clusterId: clusterId(made.clusterId),
     instanceId: instanceId(successor.instanceId),
     agentPort: successor.place.agentPort,
   };
-  await giveSettings(
-    context,
-    node,
-    await access.postgres(old, signal, alteredSettings),
-    (name) => `the setting ${name} of ${old.name} is dropped: PostgreSQL ${old.to} does not have it`,
-  );
+  await giveSettings(context, node, await oldSettings(context, made));
 }
 
 /** For a node that no application has used. Can be repeated. */

@@ -1,3 +1,4 @@
+import Type from 'typebox';
 import { clusterId } from '../../../../base/core/ids.ts';
 import { isInUse, type ComputeNode } from '../../../../base/core/model.ts';
 import { alteredSettings } from '../../../../base/engines/postgres/settings.ts';
@@ -9,10 +10,11 @@ import {
 import type { Step } from '../../../jobs/plan.ts';
 import { isAway, type Services } from '../../../jobs/services.ts';
 import { giveSettings } from '../../clusters/give-settings.ts';
+import { KeptSettings, keptSettings, openSettings } from '../../clusters/kept-settings.ts';
 import type { Context } from '../../clusters/orders.ts';
 import { answerOf } from '../../nodes/held-by-others.ts';
 import { restartRetry } from '../../nodes/instances.ts';
-import type { AddCompsPrepared } from '../prepared.ts';
+import { stepPaths, type AddCompsPrepared } from '../prepared.ts';
 
 /** Before the new nodes apply definitions, which may depend on these variables. */
 export function copyVariables(prepared: AddCompsPrepared): Step<Services> {
@@ -39,17 +41,21 @@ export function copyVariables(prepared: AddCompsPrepared): Step<Services> {
         .toSorted((one, other) => isDoubtful(one) - isDoubtful(other));
       const settings = await settingsOf(context, models);
       for (const node of fresh) {
-        await giveSettings(
-          context,
-          node,
-          settings,
-          (name) => `${node.name} refuses the variable ${name} of the other compute nodes`,
-        );
+        await giveSettings(context, node, settings);
         await catalog.database.write((sql) => keepVariables(sql, node.id, withoutSecrets(settings)), signal);
       }
-      return null;
+      return keptSettings(services, settings);
     },
   };
+}
+
+/** Null in jobs of earlier versions. */
+const Copied = Type.Union([KeptSettings, Type.Null()]);
+
+/** What this step has tried to give the new nodes. */
+export function copiedVariables(context: Context, prepared: AddCompsPrepared): ReadonlyMap<string, string> {
+  const kept = prepared.copiesVariables === true ? context.outputOf(stepPaths.variables, Copied) : null;
+  return openSettings(context.services, kept ?? []);
 }
 
 /** Those of the first node that answers, or else what the leader has last seen. */

@@ -3,14 +3,17 @@ import Type, { type Static } from 'typebox';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import type { ClusterId } from '../../../../base/core/ids.ts';
 import type { ComputeNode } from '../../../../base/core/model.ts';
-import { readLocalData } from '../../../../base/engines/postgres/local-data.ts';
 import { alteredSettings } from '../../../../base/engines/postgres/settings.ts';
 import type { RetryPolicy } from '../../../../control/jobs/plan.ts';
-import type { Context } from '../../../../control/missions/clusters/orders.ts';
+import { completeSettings } from '../../../../control/missions/clusters/give-settings.ts';
 import {
   KeptSettings,
-  remakeComputeNode,
-} from '../../../../control/missions/clusters/remake-compute-node.ts';
+  keptSettings,
+  openSettings,
+} from '../../../../control/missions/clusters/kept-settings.ts';
+import { whyIrreplaceable } from '../../../../control/missions/clusters/local-data.ts';
+import type { Context } from '../../../../control/missions/clusters/orders.ts';
+import { remakeComputeNode } from '../../../../control/missions/clusters/remake-compute-node.ts';
 import { removeDefinitions } from '../../catalog/followed-rows.ts';
 import { defineSideNote } from '../../../../base/core/pairs/side.ts';
 import { readNote, writeNote } from '../pair/sides.ts';
@@ -18,8 +21,6 @@ import { loggedCluster } from './metadata-log.ts';
 
 /** For a failover or a restart at the other site. */
 export const peerRetry: RetryPolicy = { attempts: 8, firstDelayMs: 500, maximumDelayMs: 15_000 };
-
-const mostNamed = 10;
 
 const RemadeNode = Type.Object({
   id: Type.Integer(),
@@ -38,20 +39,16 @@ function nodesOf(
 
 /** @throws KlusterError pair_wrong_state if the node has data that would be lost */
 async function survey({ services, signal }: Context, node: ComputeNode): Promise<Static<typeof RemadeNode>> {
-  const { id, name, hostaddr, port, status } = node;
+  const { id, name, status } = node;
   if (status === 'manual_stop')
     throw new KlusterError(
       'pair_wrong_state',
       `${name} is stopped, and must be made again: start or delete it first`,
     );
   const access = await services.catalog.nodeAccess(node.clusterId, signal);
-  const local = await readLocalData({ hostaddr, port, ...access.account('compute_superuser') }, signal);
-  if (local.length > 0)
-    throw new KlusterError(
-      'pair_wrong_state',
-      `${name} must be made again, but only this node has ${local.slice(0, mostNamed).join(', ')}: save these data, and drop them with kluster.local_ddl = on`,
-    );
-  return { id, settings: [...(await access.postgres(node, signal, alteredSettings))] };
+  const why = await whyIrreplaceable({ services, signal }, node, { withEmptyTables: true });
+  if (why !== null) throw new KlusterError('pair_wrong_state', `${name} must be made again, but ${why}`);
+  return { id, settings: keptSettings(services, await access.postgres(node, signal, alteredSettings)) };
 }
 
 /** @throws KlusterError if a compute node cannot be made again now */
@@ -88,8 +85,10 @@ export async function emptyDefinitions(context: Context, id: ClusterId): Promise
   }
   for (const remade of remaking) {
     const node = nodes.find((one) => one.id === remade.id);
-    if (node !== undefined)
-      await remakeComputeNode(context, node, { ...remade, key: `definitions-${String(context.jobId)}` });
+    if (node === undefined) continue;
+    const settings = openSettings(context.services, remade.settings);
+    await remakeComputeNode(context, node, { settings, key: `definitions-${String(context.jobId)}` });
+    await completeSettings(context, node, settings);
   }
   await writeNote(context, id, remakingNote, undefined);
 }
