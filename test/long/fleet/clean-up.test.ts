@@ -13,10 +13,12 @@ import { BinaryLogRoom, type BinaryLogRoomOptions } from '../../../src/control/h
 import { OldDecisions } from '../../../src/control/ha/watch/forget-decisions.ts';
 import { isStaleEpoch } from '../../../src/control/jobs/environment.ts';
 import { forgetHistory } from '../../../src/control/manager/retention.ts';
+import { surveyReplacement } from '../../../src/features/machines/missions/replace/survey.ts';
+import { readFleet } from '../../../src/features/machines/queries/fleet.ts';
 import { makeCluster, newMachine } from '../../support/catalog/catalog-fixtures.ts';
 import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { management, startSmallCluster, type SmallCluster } from '../../support/clusters/small-cluster.ts';
-import { computeNodeId } from '../../../src/base/core/ids.ts';
+import { computeNodeId, instanceId } from '../../../src/base/core/ids.ts';
 import { StandbyCommit } from '../../../src/features/standby/engines/mysql/follow/standby-commit.ts';
 
 const place = { hostaddr: '127.0.0.1', agentPort: 25_632, storagePort: 25_635, computePort: 25_691 };
@@ -113,6 +115,30 @@ describe('binary logs', () => {
     await pause(1500);
     await roomWith(full, { name: 'the archive', has: Date.now() }).check(signal);
     expect(await alarms()).toBe('');
+  });
+
+  it('stay for a replica that lags, but not for one that waits for a copy', async () => {
+    // The metadata server has none of the shard's transactions either.
+    await change(
+      `CREATE USER ${management.user} IDENTIFIED BY '${management.password}'`,
+      `GRANT ALL ON *.* TO ${management.user}`,
+    );
+    const [node = expect.fail('no node')] = await catalog.readStorageNodes({});
+    const replica = {
+      ...node,
+      ...cluster.metadata,
+      instanceId: instanceId('empty'),
+      memoryMb: 256,
+      monitor: management,
+    };
+    for (const status of ['active', 'creating'] as const) {
+      const id = await catalog.database.write((sql) =>
+        catalog.storageNodes.insert(sql, { ...replica, memberState: 'replica', status }),
+      );
+      await roomWith(full).check(signal);
+      await catalog.database.write((sql) => catalog.storageNodes.remove(sql, id));
+      expect([status, (await logs()) > 1]).toEqual([status, status === 'active']);
+    }
   });
 
   it('stay for a reader that has nothing yet', async () => {
@@ -346,4 +372,22 @@ describe('the loops of the leader', () => {
       await catalog.database.forAnotherTerm().beginTerm('another');
       await eventually(() => Promise.resolve(expect(errors.some((one) => isStaleEpoch(one))).toBe(true)));
     }));
+});
+
+it('healing leaves a manager that answers', async () => {
+  const self = { hostaddr: place.hostaddr, port: 1, channelPort: 0, consensusPort: 0 };
+  const spare = { ...self, hostaddr: '127.0.0.2' };
+  for (const isReady of [true, false]) {
+    const managers = {
+      ...cluster.services.managers,
+      members: async () => [self, spare],
+      isReady: async () => isReady,
+    };
+    const scope = { services: { ...cluster.services, managers }, signal };
+    const { manager } = await surveyReplacement(scope, await readFleet(catalog, signal), {
+      hostaddr: spare.hostaddr,
+      while_dead: true,
+    });
+    expect(manager).toEqual(isReady ? null : { peer: '127.0.0.2:1', successor: null });
+  }
 });

@@ -99,6 +99,12 @@ describe('three nodes with poolers', () => {
     await tour.done('control_instance', { ...at(successor), control: 'stop' });
     await expect(preview('replace_machine', 0)).rejects.toThrow(`its successor on ${host(2)} does not work`);
     await tour.change('delete_comp', { comp_id: successor.comp_id });
+    // Another node on that machine is no successor.
+    await tour.change('add_comps', { comps: '1', computer_iplists: [host(2)] });
+    const other = one((await tour.cluster()).comps.find(({ comp_id: id }) => !before.has(id)));
+    await tour.done('control_instance', { ...at(other), control: 'stop' });
+    await preview('replace_machine', 0);
+    await tour.change('delete_comp', { comp_id: other.comp_id });
   });
 
   test('the setting keeps what a request does not name', async (tour) => {
@@ -310,11 +316,42 @@ describe('shards without replicas', () => {
     await tour.expectHealthy();
   });
 
+  test('keep their compute nodes, as long as one has local rows or a shard is down', async (tour) => {
+    const probe = await CatalogProbe.open(tour.installation.home);
+    tour.cleanups.push(() => probe.close());
+    const comp = one(
+      (await probe.cluster(Number(tour.id))).comps.find(({ hostaddr }) => hostaddr === host(0)),
+    );
+    const locally = (sql: string) =>
+      probe.onCompute(
+        comp,
+        (session) => session.query(`SET kluster.local_ddl = on; ${sql}`),
+        'compute_superuser',
+      );
+    await locally('CREATE TABLE public.mine AS SELECT 1');
+    await expect(preview('replace_machine', 0)).rejects.toThrow('only this node has the local table');
+    await locally('DROP TABLE public.mine');
+    const { primary } = await tour.shard();
+    const before = await locally('SELECT pg_postmaster_start_time()::text');
+    await tour.done('control_instance', { ...at(primary), control: 'stop' });
+    const job = await ended('rebuild_comp', { cluster_id: tour.id, comp_id: comp.id });
+    await tour.done('control_instance', { ...at(primary), control: 'start' });
+    expect(job.error?.message).toContain('repair its shard first');
+    expect(await locally('SELECT pg_postmaster_start_time()::text')).toEqual(before);
+  });
+
   test('of a living machine lose no row, also if an earlier move has left old tables', async (tour) => {
     const { shards } = await tour.cluster();
     const [here, there] = [0, 2].map(
       (index) => one(shards.find(({ nodes }) => nodes[0]?.hostaddr === host(index))).shard_id,
     );
+    const variable = 'sort_buffer_size';
+    await tour.change('set_cluster_variable', {
+      machine_type: 'storage',
+      shard_id: one(here),
+      variable,
+      value: '524288',
+    });
     await tour.sql(`CREATE TABLE moved (id int PRIMARY KEY) WITH (shard = ${here})`);
     await tour.change('expand_cluster', {
       src_shard_id: one(here),
@@ -329,6 +366,8 @@ describe('shards without replicas', () => {
     ).toEqual([]);
     const cluster = await tour.cluster();
     expect([hostsOf(cluster).length, hostsOf(cluster).includes(host(0))]).toEqual([2, false]);
+    const successor = one(cluster.shards.find(({ shard_id: id }) => id !== there)?.nodes[0]);
+    expect(await tour.ask('get_variable', { ...at(successor), variable })).toMatchObject({ value: '524288' });
     for (const comp of cluster.comps) await expectTransfers(loginAt(comp), tour.acknowledged);
   });
 });

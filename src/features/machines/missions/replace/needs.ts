@@ -3,6 +3,7 @@ import { metadataClusterId } from '../../../../base/core/ids.ts';
 import type { Cluster, ComputeNode, StorageNode } from '../../../../base/core/model.ts';
 import { dataBytes } from '../../../../base/engines/mysql/copies/data-copies.ts';
 import { metadataSizing } from '../../../../control/missions/add-nodes/metadata-sizing.ts';
+import { whyIrreplaceableIfAlive } from '../../../../control/missions/clusters/local-data.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { unfinishedJobs } from '../../../../control/catalog/inspection.ts';
 import { largestGroup } from '../../../../control/missions/add-nodes/prepare.ts';
@@ -22,7 +23,10 @@ const limits = { connectTimeoutMs: 3000 };
 
 const refusal = (why: string): KlusterError => new KlusterError('replacement_refused', why);
 
-async function wholeOf({ services: { catalog }, signal }: Scope, id: Cluster['id']): Promise<WholeCluster> {
+export async function wholeOf(
+  { services: { catalog }, signal }: Scope,
+  id: Cluster['id'],
+): Promise<WholeCluster> {
   const codes = { unknown: 0, withoutMemo: 0 };
   const whole = await catalog.database.read((sql) => findWholeCluster(catalog, sql, id, codes), signal);
   if ('rule' in whole) throw refusal('its cluster is not complete');
@@ -35,7 +39,7 @@ const sizingOf = ({ settings, comps }: WholeCluster): NodeSizing =>
 /** Jobs that end soon, or that this one starts itself. */
 const shortJobs = new Set(['add_comps', 'delete_comp', 'delete_node', 'manual_switch', 'control_instance']);
 
-/** @throws KlusterError replacement_refused if the jobs for compute nodes could not end */
+/** @throws KlusterError replacement_refused if the jobs for compute nodes could not end, or would lose data */
 export async function computeNeed(
   scope: Scope,
   comp: ComputeNode,
@@ -52,6 +56,8 @@ export async function computeNeed(
   const lock = `cluster:${String(comp.clusterId)}`;
   const holder = jobs.find(({ jobType, locks }) => locks.includes(lock) && !shortJobs.has(jobType));
   if (holder !== undefined) throw refusal(`it waits for job ${String(holder.id)} (${holder.jobType})`);
+  const loss = await whyIrreplaceableIfAlive(scope, comp);
+  if (loss !== null) throw refusal(loss);
   return { machineType: 'computer', demand: sizingOf(whole).compute };
 }
 

@@ -1,17 +1,20 @@
-import { metadataShardId, shardId } from '../../../../base/core/ids.ts';
+import { computeNodeId, metadataShardId } from '../../../../base/core/ids.ts';
 import { colonAddress } from '../../../../base/core/model.ts';
 import { until } from '../../../../base/core/timing.ts';
 import type { Step } from '../../../../control/jobs/plan.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { isAway, type Services } from '../../../../control/jobs/services.ts';
 import { runJobIfNeeded, type Child } from '../../../../control/missions/child-job.ts';
+import { whyIrreplaceableIfAlive } from '../../../../control/missions/clusters/local-data.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import type { JsonObject } from '../../../../base/core/json.ts';
-import { earlierSuccessors, successorKey } from '../../catalog/successors.ts';
+import { requireComputeNode } from '../../../../control/missions/clusters/remake-compute-node.ts';
+import { successorKey } from '../../catalog/successors.ts';
 import { readFleet, serversOn } from '../../queries/fleet.ts';
 import { isDead } from '../../queries/signs-of-life.ts';
 import { movePrimary, switchChildren } from '../primaries.ts';
 import { findServer, goingOn, parentStep } from '../steps.ts';
+import { handOverReads, handOverVariables } from './hand-over.ts';
 import type { ReplacedManager, ReplacedServer, ReplaceParas } from './parameters.ts';
 import { surveyReplacement } from './survey.ts';
 
@@ -85,17 +88,13 @@ async function stillPlaced(
   return anew;
 }
 
-/** Otherwise a successor would get no reads beside nodes with weights, or reads that its predecessor was kept from. */
-async function handOverReads({ services, signal }: Context, server: ReplacedServer): Promise<void> {
-  const { database, storageNodes } = services.catalog;
-  await database.write(async (sql) => {
-    const nodes = await storageNodes.list(sql, { shardId: shardId(server.id) });
-    const target = (await earlierSuccessors(sql)).get(server.instanceId);
-    const former = nodes.find(({ instanceId }) => instanceId === server.instanceId);
-    const successor = nodes.find(({ hostaddr }) => hostaddr === target);
-    const weight = (former && (await storageNodes.roWeight(sql, former))) ?? 0;
-    if (successor !== undefined && weight !== 0) await storageNodes.setRoWeight(sql, successor, weight);
-  }, signal);
+/** Rows may have arrived since the survey. */
+async function requireNoLocalData(context: Context, server: ReplacedServer): Promise<void> {
+  const why = await whyIrreplaceableIfAlive(
+    context,
+    await requireComputeNode(context, computeNodeId(server.id)),
+  );
+  if (why !== null) throw new KlusterError('replacement_refused', why);
 }
 
 /** The server is deleted only after its successor works. */
@@ -133,7 +132,12 @@ export function rebuildStep(server: ReplacedServer, paras: ReplaceParas): Step<S
           await movePrimary(context, move, 'anywhere');
         }
         for (const [jobType, removal] of removals)
-          await runJobIfNeeded(context, { jobType }, async () => ((await exists()) ? removal : null));
+          await runJobIfNeeded(context, { jobType }, async () => {
+            if (!(await exists())) return null;
+            if (jobType === 'rebalance') await handOverVariables(context, server);
+            if (jobType === 'delete_comp') await requireNoLocalData(context, server);
+            return removal;
+          });
         if (server.kind === 'compute')
           await context.note(
             `${server.name} has a successor: give its address to applications and load balancers (kluster url --all)`,

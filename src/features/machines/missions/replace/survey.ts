@@ -20,7 +20,7 @@ const askedAtOnce = 16;
 const enoughManagers = 3;
 const enoughNodes = 3;
 
-type Peer = Pick<StorageNode, 'hostaddr' | 'status'>;
+type Peer = Pick<StorageNode, 'instanceId' | 'hostaddr' | 'status'>;
 
 interface Leaving {
   readonly server: Omit<ReplacedServer, 'target' | 'hasSuccessor'>;
@@ -51,22 +51,19 @@ export async function surveyReplacement(
   for (const one of leaving) {
     const { server, peers } = one;
     const need = needs.get(one) ?? '';
-    const made = peers.filter(({ hostaddr }) => hostaddr === earlier.get(server.instanceId));
+    const made = peers.find(({ instanceId }) => instanceId === earlier.get(server.instanceId));
     const siblings = servers
       .filter(({ group, kind }) => group === server.group && kind === server.kind)
       .map(({ target }) => target);
     try {
       if (typeof need === 'string') missing.push(`${server.name}: ${need}`);
-      else if (made[0] === undefined) {
+      else if (made === undefined) {
         // Shards without replicas need not keep apart from each other.
         const others = server.kind === 'shard' ? [] : [...peers.map(({ hostaddr }) => hostaddr), ...siblings];
         servers.push({ ...server, target: room.take({ ...need, peers: others }), hasSuccessor: false });
-      } else if (made.every((peer) => works(scope, peer)))
-        servers.push({ ...server, target: made[0].hostaddr, hasSuccessor: true });
+      } else if (works(scope, made)) servers.push({ ...server, target: made.hostaddr, hasSuccessor: true });
       else
-        missing.push(
-          `${server.name}: its successor on ${made[0].hostaddr} does not work; start or delete it`,
-        );
+        missing.push(`${server.name}: its successor on ${made.hostaddr} does not work; start or delete it`);
     } catch (error) {
       missing.push(`${server.name}: ${reasonOf(error, signal)}${orDelete(scope, one)}`);
     }
@@ -167,23 +164,27 @@ async function keptChanges(
 /**
  * Only a person can make a new manager, because it gets all secrets of the installation. So this takes one that is a member
  * already, or waits to become one.
- * @returns a text if it cannot be replaced; null if the machine has none
+ * @returns a text if it cannot be replaced; null if the machine has none, or if healing finds it alive
  */
 async function surveyManager(
   { services, signal }: Scope,
   { machines }: Fleet,
-  { hostaddr: address }: Wish,
+  { hostaddr: address, while_dead: isHealing }: Wish,
 ): Promise<ReplacedManager | string | null> {
   const { managers } = services;
   const members = await managers.members();
   const own = members.find(({ hostaddr }) => hostaddr === address);
   if (own === undefined) return null;
   const peer = colonAddress(own);
+  const all = await managersNow(services);
+  // It needs no agent.
+  if (isHealing === true && all.some(({ hostaddr, status }) => hostaddr === address && status === 'online'))
+    return null;
   const { nodes } = await metadataNow(services, signal);
   if (nodes.length === 1 && nodes[0]?.hostaddr === address)
     return `the manager ${peer} keeps the only metadata server: give it replicas first (kluster add-nodes --cluster-id -1 --nodes 2)`;
   const drained = drainedAmong(machines);
-  const others = (await managersNow(services)).filter(({ hostaddr }) => hostaddr !== address);
+  const others = all.filter(({ hostaddr }) => hostaddr !== address);
   const ready = others.filter(({ hostaddr, status }) => status === 'online' && !drained.has(hostaddr)).length;
   if (others.length > 0 && ready <= others.length / 2)
     return `the manager ${peer}: only ${String(ready)} of the ${String(others.length)} others are in service, which is no majority`;
