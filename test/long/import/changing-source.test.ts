@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
 import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { definitionsOf, ImportGround, rowsAt } from '../../support/import/import-ground.ts';
 import { migratedSchema, migratedTables, migrateSource } from '../../support/import/source-migration.ts';
@@ -149,8 +150,8 @@ describe('an import', { timeout: 400_000 }, () => {
     await run('finish');
   });
 
-  it('fills a view that was refreshed late, and adds a partition beside one that has rows', async () => {
-    const { old, fresh, start, run } = await shop('late');
+  it('fills a view that was refreshed late, and adds a partition beside one with rows and one with an unknown owner', async () => {
+    const { old, fresh, superuser, start, run } = await shop('late');
     await rowsAt(
       old,
       `CREATE MATERIALIZED VIEW "Total" AS SELECT count(*) FROM member WITH NO DATA;
@@ -164,17 +165,41 @@ describe('an import', { timeout: 400_000 }, () => {
     await run('cut-over');
     await expectArrival(old, fresh, ['"Total"']);
     await rowsAt(
+      superuser,
+      `CREATE ROLE stranger ROLE owner; CREATE TABLE public.event_9 PARTITION OF public.event FOR VALUES IN (9);
+       ALTER TABLE public.event_9 OWNER TO stranger`,
+    );
+    await rowsAt(
       old,
       `CREATE TABLE event_2 PARTITION OF event FOR VALUES IN (2); INSERT INTO event_2 VALUES (1, 2, 1);
        CREATE TABLE event_3 (n int, month int NOT NULL, id int NOT NULL);
        ALTER TABLE event ATTACH PARTITION event_3 FOR VALUES IN (3)`,
     );
     await expect.poll(() => rowsAt(fresh, 'INSERT INTO event VALUES (7, 3, 100)'), patience).toEqual([]);
-    await rowsAt(old, 'DROP TABLE event_2');
+    await rowsAt(old, 'DROP TABLE event_2, event_9');
     await expectArrival(fresh, old, ['event']);
     await run('return');
     expect(await rowsAt(old, 'INSERT INTO event VALUES (8, 3, 1) RETURNING n::text')).toEqual([{ n: '2' }]);
     await run('finish');
+  });
+
+  it('follows a renamed distribution column, and its cancel removes the large objects of a cut-over', async () => {
+    const { old, fresh, start, run } = await shop('renamed');
+    await rowsAt(await ground.address('postgres'), 'CREATE DATABASE renamed');
+    await start('--distribute', 'badge=id');
+    await rowsAt(
+      old,
+      'ALTER TABLE badge RENAME id TO "Number"; INSERT INTO badge VALUES (77); SELECT lo_create(7)',
+    );
+    await expectArrival(old, fresh, ['badge']);
+    const objects = () => rowsAt(fresh, 'SELECT oid::text FROM pg_largeobject_metadata');
+    await withPostgres(old, AbortSignal.timeout(300_000), async (writer) => {
+      await writer.query("BEGIN; UPDATE public.member SET name = 'slow' WHERE id = 1");
+      expect(await ground.fails('cut-over', '--database', 'renamed', '--timeout', '1')).toMatch(/is in use/);
+    });
+    expect(await objects()).toEqual([{ oid: '7' }]);
+    await run('cancel');
+    expect(await objects()).toEqual([]);
   });
 
   it('goes on through DDL beside a writer, while manager and agent are killed', async () => {

@@ -93,6 +93,8 @@ afterAll(() => server.stop());
 describe('large objects', () => {
   const contents = `SELECT string_agg(concat_ws(' ', oid, lomacl, obj_description(oid, 'pg_largeobject'), md5(lo_get(oid))), ',' ORDER BY oid)
     FROM pg_largeobject_metadata`;
+  const texts =
+    "SELECT string_agg(encode(lo_get(oid), 'escape'), ' ' ORDER BY oid) FROM pg_largeobject_metadata";
   beforeAll(async () => {
     await (await node.session()).query('CREATE ROLE owner');
   });
@@ -121,13 +123,38 @@ describe('large objects', () => {
     },
   );
 
-  it('of tables that were left out survive a return', async () => {
-    const { sides, old } = await pair();
+  it('of tables that were left out survive a return, with their changes', async () => {
+    const { sides, old, cluster } = await pair('', 'SELECT lo_create(4), lo_create(5)');
     const plan = { ...sides.plan, omissions: { names: ['table public.docs'], objects: [], emptied: [] } };
     await cutOver(sides, steps, signal);
-    await (await old()).query('SELECT lo_create(6)');
+    await (await cluster()).query("SELECT lo_put(4, 0, 'cluster')");
+    await (
+      await old()
+    ).query(
+      "SELECT lo_put(5, 0, 'source'), lo_from_bytea(6, 'new'); GRANT SELECT ON LARGE OBJECT 5 TO PUBLIC",
+    );
     await returnToSource({ ...sides, plan }, steps, signal);
-    expect(await valueOf(await old(), contents)).toMatch(/^6 /u);
+    expect(await valueOf(await old(), texts)).toBe('cluster source new');
+  });
+
+  it('that were left out are not overwritten by a return', async () => {
+    const { old, cluster, ...both } = await pair('', "SELECT lo_from_bytea(42, 'old')");
+    const sides = { ...both.sides, omitsLargeObjects: true };
+    await cutOver(sides, steps, signal);
+    await (await cluster()).query("SET ROLE owner; SELECT lo_create(42), lo_from_bytea(43, 'new')");
+    await expect(returnToSource(sides, steps, signal)).rejects.toThrow('left out: 42.');
+    await (await cluster()).query('SELECT lo_unlink(42)');
+    await expect(
+      returnToSource(sides, { ...steps, reached: () => expect.fail('interrupted') }, signal),
+    ).rejects.toThrow('interrupted');
+    await returnToSource(sides, steps, signal);
+    expect(await valueOf(await old(), texts)).toBe('old new');
+  });
+
+  it('of another role stop a cut-over with its name', async () => {
+    const { sides, superuser } = await pair();
+    await (await superuser()).query('SELECT lo_create(7)');
+    await expect(cutOver(sides, steps, signal)).rejects.toThrow(`large objects of ${server.superuser.user}`);
   });
 
   it('can be created for the first time after the cut-over', async () => {

@@ -95,6 +95,35 @@ const mirrored = (table: PlannedTable): Placement | Refusal =>
       }
     : { kind: 'mirrored' };
 
+/** The placement of a table after DDL. A distribution column that is gone is replaced by a new column in its position. */
+export function revisedPlacement(table: PlannedTable, former: PlannedTable): Placement {
+  const { placement } = former;
+  if (placement.kind !== 'distributed') return placement;
+  const namesOf = ({ columns }: PlannedTable): readonly string[] => columns.map(({ name }) => name);
+  const [names, formerNames] = [namesOf(table), namesOf(former)];
+  const renamed = (name: string): string => {
+    const other = names[formerNames.indexOf(name)] ?? name;
+    return names.includes(name) || formerNames.includes(other) ? name : other;
+  };
+  return { kind: 'distributed', by: placement.by.map(renamed) };
+}
+
+/** An error if the table no longer fits the placement that was chosen for it. */
+export function placementFindings(table: PlannedTable): readonly Finding[] {
+  const { placement } = table;
+  if (placement.kind !== 'distributed' && placement.kind !== 'mirrored') return [];
+  const result =
+    placement.kind === 'mirrored'
+      ? mirrored(table)
+      : distributed(
+          table,
+          placement.by.map((name) => quotedName([name])),
+        );
+  return 'problem' in result
+    ? [{ severity: 'error', topic: 'placement', object: `table ${shownName(table)}`, ...result }]
+    : [];
+}
+
 /** The placements that the user has chosen, by the oid of the root. */
 function chosenPlacements(tables: readonly PlannedTable[], choices: ImportChoices) {
   const chosen = new Map<number, Placement>();

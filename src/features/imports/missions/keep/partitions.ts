@@ -1,4 +1,5 @@
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import { isLastingFault } from '../../../../base/engines/faults.ts';
 import type { ImportRecord } from '../../../../control/catalog/imports/imports.ts';
 import { addPartition, missingPartitions } from '../../engines/postgres/way-back/new-partitions.ts';
 import { alone } from './advance.ts';
@@ -8,10 +9,11 @@ import { onCluster, onSource, planOf, type Scope } from './sides.ts';
 export async function keepPartitions(scope: Scope, one: ImportRecord): Promise<void> {
   const plan = await planOf(scope, one.id);
   if (plan.partitionedTables.length === 0) return;
-  // A partition with rows waits for the user. The others must not wait with it.
+  // A partition with rows, or one that the cluster refuses, waits for the user. The others must not wait with it.
   const refusals: KlusterError[] = [];
   const postpone = (error: unknown): void => {
-    if (!(error instanceof KlusterError && error.kind === 'import_source_changed')) throw error;
+    if (!(error instanceof KlusterError && (error.kind === 'import_source_changed' || isLastingFault(error))))
+      throw error;
     refusals.push(error);
   };
   await onSource(scope, one.id, (source) =>

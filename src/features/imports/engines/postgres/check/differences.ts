@@ -4,6 +4,7 @@ import type { Finding } from '../../../core/findings.ts';
 import { largeObjects, orLeaveOut } from '../../../core/left-out.ts';
 import {
   firstUserOid,
+  foreignObjectOwners,
   inUserSchema,
   isUserRelation,
   typedRows,
@@ -43,7 +44,7 @@ const differences: readonly Difference[] = [
     object: largeObjects,
     problem: "The import's role lacks the privileges of their owners:",
     advice: `Grant it these roles. ${orLeaveOut(largeObjects)}`,
-    query: `SELECT DISTINCT lomowner::regrole FROM ${userLargeObjects} AND NOT pg_has_role(lomowner, 'USAGE')`,
+    query: foreignObjectOwners,
   },
   {
     severity: 'warning',

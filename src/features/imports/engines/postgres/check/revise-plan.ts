@@ -3,6 +3,7 @@ import type { SqlSession } from '../../../../../base/engines/sql.ts';
 import { someNames, type Definition } from '../../../core/definitions.ts';
 import { copiedTables, leaveOut, omissionsOf, omittedNames } from '../../../core/left-out.ts';
 import { firstRevision, nextRevision } from '../../../core/next-revision.ts';
+import { placementFindings, revisedPlacement } from '../../../core/placement.ts';
 import { shownName, type ImportPlan, type Omissions, type PlannedTable } from '../../../core/plan.ts';
 import type { DefineRequest } from '../define/define-target.ts';
 import { requireProgress } from '../define/progress.ts';
@@ -28,15 +29,14 @@ function asPlanned(tables: readonly PlannedTable[], { tables: former }: ImportPl
   );
   return tables.map((table) => {
     const same = byOid.get(table.oid);
-    const { placement } =
-      table.root.oid === table.oid ? (same ?? byName.get(shownName(table)) ?? table) : table;
+    const model = table.root.oid === table.oid ? (same ?? byName.get(shownName(table)) ?? table) : table;
     // The import has set FULL.
     const { replicaIdentity, replicaIndex } = table.replicaIdentity === 'full' ? (same ?? table) : table;
     return {
       ...table,
       replicaIdentity,
       replicaIndex,
-      placement: mirrored.has(table.root.oid) ? { kind: 'mirrored' } : placement,
+      placement: mirrored.has(table.root.oid) ? { kind: 'mirrored' } : revisedPlacement(table, model),
     };
   });
 }
@@ -62,6 +62,7 @@ async function arrange(source: SqlSession, read: Read, plan: ImportPlan, targetV
     ...left.findings,
     ...copied.findings,
     ...rights.findings,
+    ...relations.tables.flatMap(placementFindings),
     ...virtualFindings(relations.tables, read.virtualTables),
   ];
   const obstacles = [

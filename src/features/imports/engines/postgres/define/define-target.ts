@@ -8,6 +8,7 @@ import type { Revision, Steps } from '../../../core/revision.ts';
 import type { SourceAddress } from '../../../../../base/core/imports/source-address.ts';
 import { serverVersion } from '../definitions/catalog-query.ts';
 import { readSourceDefinitions, readSteadily, settingDefinitions } from '../definitions/read-source.ts';
+import { unlinkCopiedObjects } from '../gate/large-objects.ts';
 import { withSource } from '../source-connection.ts';
 import { databaseStatements, readFormerState, restoringStatements } from './database-state.ts';
 import { defineRoles, dropRoles, mustRun } from './define-roles.ts';
@@ -191,6 +192,7 @@ async function emptyDatabase(session: TargetSession, target: PlannedTarget): Pro
   const progress = await readProgress(session, target);
   if (progress === null) return objects.length === 0;
   if (progress.former === null) return true;
+  await unlinkCopiedObjects(session);
   // The mark goes last. The other schemas of the import are removed by those who made them.
   for (const { name, drop } of objects.filter((one) => !one.name.startsWith(`schema ${target.name}_`)))
     await mustRun(session, `to drop ${name}`, [drop], target.plan.searchPath);

@@ -27,6 +27,9 @@ export const isImportName = (name: string): string => `starts_with(${name}, 'klu
 export const userLargeObjects = `pg_largeobject_metadata WHERE oid NOT IN (
   SELECT objoid FROM pg_description WHERE classoid = 'pg_largeobject'::regclass AND ${isImportName('description')})`;
 
+/** The owners of large objects whose privileges the session lacks. */
+export const foreignObjectOwners = `SELECT DISTINCT lomowner::regrole::text AS name FROM ${userLargeObjects} AND NOT pg_has_role(lomowner, 'USAGE')`;
+
 /** A condition: does the schema with this oid belong to the application? */
 export const inUserSchema = (oid: string): string =>
   `${oid} IN (SELECT oid FROM pg_namespace WHERE nspname !~ '^(pg_|kluster_import_|information_schema$)')`;

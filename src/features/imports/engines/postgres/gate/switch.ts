@@ -11,7 +11,7 @@ import {
   setClusterStage,
   type Stage,
 } from './cluster-gate.ts';
-import { ObjectCopy } from './large-objects.ts';
+import { ObjectCopy, requireFreeObjectIds, requireReadableObjects } from './large-objects.ts';
 import { copySequencesToCluster, copySequencesToSource } from './sequences.ts';
 import {
   awaitSourceWriters,
@@ -352,8 +352,9 @@ async function withObjects(
  * @throws KlusterError import_switch_gave_up, import_wrong_phase, and what the steps throw
  */
 export function cutOver(sides: Sides, steps: CutOverSteps, signal: AbortSignal): Promise<Switched> {
-  const objects = new ObjectCopy({ pass: clusterPass(sides.name, 'following'), deletes: true });
+  const objects = new ObjectCopy({ pass: clusterPass(sides.name, 'following'), isShared: false });
   const attempt: Direction['attempt'] = async (sessions) => {
+    if (sides.omitsLargeObjects !== true) await requireReadableObjects(sessions.free.source);
     const arrived =
       sides.omitsLargeObjects === true
         ? steps.arrived
@@ -368,10 +369,12 @@ export function returnToSource(sides: Sides, steps: ReturnSteps, signal: AbortSi
   // Tables that were left out stay writable on the source, and can have got new objects.
   const omitsTables =
     sides.plan.omissions?.names.some((name) => /^(?:rows of|table|schema) /u.test(name)) === true;
-  const objects = new ObjectCopy({ pass: null, deletes: sides.omitsLargeObjects !== true && !omitsTables });
+  const objects = new ObjectCopy({ pass: null, isShared: sides.omitsLargeObjects === true || omitsTables });
   const attempt: Direction['attempt'] = async (sessions) => {
     if ((await sourceState(sessions.held.source, sides.name)) !== 'cut over')
       throw wrongStage('return', 'the source does not refuse writes for this import any more');
+    if (sides.omitsLargeObjects === true)
+      await requireFreeObjectIds(sessions.free.source, sessions.free.cluster, sides.name);
     const arrived = await withObjects(steps, sessions.free, ({ source, cluster }) =>
       objects.catchUp(cluster, source),
     );

@@ -1,5 +1,6 @@
 import Type, { type Static } from 'typebox';
 import { KlusterError } from '../../../../../base/core/errors/kluster-error.ts';
+import { isLastingFault } from '../../../../../base/engines/faults.ts';
 import { textArray } from '../../../../../base/engines/postgres/text-array.ts';
 import { textOf } from '../../../../../base/engines/sql.ts';
 import type { ImportPlan } from '../../../core/plan.ts';
@@ -57,6 +58,11 @@ export async function addPartition(
       `the new partition ${partition.name} of the old database has rows, so the cluster does not get it. Replace it by an empty one, and write the rows to the cluster`,
     );
   await passClusterGate(cluster, name, 'cut over');
-  // Applications wait behind its lock.
-  await cluster.query(`BEGIN; SET LOCAL lock_timeout = '1s'; ${partition.statements}; COMMIT`);
+  try {
+    // Applications wait behind its lock.
+    await cluster.query(`BEGIN; SET LOCAL lock_timeout = '1s'; ${partition.statements}; COMMIT`);
+  } catch (error) {
+    if (isLastingFault(error)) await cluster.query('ROLLBACK');
+    throw error;
+  }
 }
