@@ -47,7 +47,8 @@ test('large objects pass through libpq, pg_dump --jobs, pg_restore and a logical
   await run(node.address, 'psql', '-c', `\\lo_import ${given} contract`);
   const id = String(await valueOf(here, 'SELECT oid FROM pg_largeobject_metadata'));
   await here.query(`CREATE ROLE clerk; ALTER LARGE OBJECT ${id} OWNER TO clerk; GRANT SELECT ON LARGE OBJECT ${id} TO PUBLIC;
-    CREATE TABLE file AS SELECT ${id}::oid AS body`);
+    CREATE DOMAIN blob AS oid; CREATE DOMAIN scan AS blob; CREATE TYPE page AS (n int, image scan);
+    CREATE TABLE file AS SELECT ARRAY[(1, ${id})::page, NULL] AS body, NULL::oid AS cover`);
   await eventually(
     'the other node has the table',
     async () => (await valueOf(there, "SELECT to_regclass('file')")) ?? undefined,

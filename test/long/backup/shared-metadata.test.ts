@@ -1,7 +1,9 @@
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ownUser } from '../../../src/control/jobs/directory.ts';
 import { CatalogProbe } from '../../support/catalog/catalog-probe.ts';
+import { succeeds } from '../../support/command-line.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
 import { timeAfterCommits } from '../../support/time-after-commits.ts';
@@ -42,6 +44,59 @@ test(
       });
       await query(site, target, 'INSERT INTO orders DEFAULT VALUES');
       expect(await query(site, target, 'SELECT id FROM orders')).toHaveLength(2);
+    });
+  },
+);
+
+test(
+  'backups stay in their new storage, and only expired ones leave the former storages',
+  { timeout: 900_000 },
+  async () => {
+    const [near, far] = [join(await ownDirectory(), 'backups'), join(await ownDirectory(), 'backups')];
+    await withInstallation(near, async (site) => {
+      const { installation, probe } = site;
+      const cluster = { cluster_id: await createCluster(site) };
+      await query(site, cluster.cluster_id, 'CREATE TABLE public.scan AS SELECT 42::oid AS body');
+      await query(site, cluster.cluster_id, "SELECT lo_from_bytea(42, 'named'), lo_from_bytea(43, 'other')");
+      await installation.done('logical_backup', {
+        ...cluster,
+        backup: [{ db_table: 'postgres.public.scan' }],
+      });
+      for (const name of ['far', 'renamed']) {
+        await installation.done('create_backup_storage', { name, stype: 'LOCAL', path: far });
+        await installation.done('manual_backup_cluster', { ...cluster, storage: name });
+      }
+      await installation.done('manual_backup_cluster', cluster);
+      await installation.done('verify_backup', cluster);
+      const expire = async (storages: readonly string[]): Promise<void> => {
+        await probe.change('UPDATE kluster_backups SET taken_at = taken_at - INTERVAL 100 DAY');
+        await installation.stopManager();
+        await installation.startManager();
+        await expect
+          .poll(() => probe.rows('SELECT DISTINCT storage FROM kluster_backups'), {
+            timeout: 180_000,
+            interval: 1000,
+          })
+          .toEqual(storages.map((storage) => ({ storage })));
+      };
+      await expire(['renamed']);
+      await installation.done('verify_backup', cluster);
+      const copy = await succeeds(
+        installation.home.directory,
+        'fetch-table',
+        '--cluster',
+        cluster.cluster_id,
+        '--db-table',
+        'postgres.public.scan',
+      );
+      expect(copy.match(/lo_from_bytea\(\d+/g)).toEqual(['lo_from_bytea(42']);
+
+      await installation.done('delete_cluster', cluster);
+      await expire([]);
+      for (const path of [near, far])
+        expect(
+          (await readdir(path, { recursive: true })).filter((name) => name.includes('cluster_')),
+        ).toEqual([]);
     });
   },
 );

@@ -1,3 +1,6 @@
+import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
+import { isSamePlace } from '../../../base/vault/address.ts';
+import type { BackupStorage } from '../../../control/catalog/backups/backup-storages.ts';
 import type { Backup } from '../../../control/catalog/backups/backups.ts';
 import { jobsUnderLock } from '../../../control/catalog/jobs.ts';
 import type { Sql } from '../../../control/catalog/database/sql.ts';
@@ -72,24 +75,47 @@ async function removeFiles(
 ): Promise<void> {
   const { catalog, installationSecret: secret, metadata } = services;
   const own = `${installationName(secret)}/${clusterName}`;
-  for (const storage of new Set(old.map((backup) => backup.storage))) {
-    const place = await catalog.database.read((sql) => catalog.backupStorages.find(sql, storage), signal);
-    // The storage is no longer registered, so its address is unknown.
-    if (place === undefined) continue;
-    const needed = new Set(
-      kept.filter((backup) => backup.storage === storage).flatMap(({ images }) => images.map(folderOfImage)),
+  const places = await catalog.database.read((sql) => allPlaces(services, sql), signal);
+  for (const { name, address } of places) {
+    // One place can have several names.
+    const names = new Set(places.filter((one) => isSamePlace(one.address, address)).map((one) => one.name));
+    const foldersOf = (backups: readonly Backup[]): ReadonlySet<string> =>
+      new Set(
+        backups
+          .filter(({ storage }) => names.has(storage))
+          .flatMap(({ images }) => images.map(folderOfImage)),
+      );
+    const hasOld = old.some(({ storage }) => storage === name);
+    if (!hasOld && kept.length > 0) continue;
+    const needed = foldersOf(kept);
+    // The first folder of the metadata is shared with other clusters.
+    const series = [...foldersOf(old)].filter(
+      (folder) => folder.startsWith(`${own}/`) && !needed.has(folder),
     );
-    const series = old
-      .filter((backup) => backup.storage === storage)
-      .flatMap(({ images }) => images.map(folderOfImage))
-      // The first folder of the metadata is shared with other clusters.
-      .filter((folder) => folder.startsWith(`${own}/`) && !needed.has(folder));
-    const folders =
-      needed.size === 0 ? [own, descriptionFolder(services, clusterName)] : [...new Set(series)];
-    const sealedAddress = metadata.operations.seal('vault-address', JSON.stringify(place.address));
+    const folders = [
+      // Copies of tables and old data of nodes can be in any storage. They stay until the last backup goes.
+      ...(kept.length === 0 ? [own] : series),
+      ...(needed.size === 0 ? [descriptionFolder(services, clusterName)] : []),
+    ];
+    const sealedAddress = metadata.operations.seal('vault-address', JSON.stringify(address));
     const order = { name: 'remove-backups', kind: 'remove-backups', request: { sealedAddress, folders } };
-    await runOnce(metadata.operations, order, signal);
+    await runOnce(metadata.operations, order, signal).catch((error: unknown) => {
+      if (hasOld || signal.aborted || !(error instanceof KlusterError)) throw error;
+      services.logger.warn(
+        { storage: name, folder: own, reason: errorText(error) },
+        'files of a deleted cluster may be left',
+      );
+    });
   }
+}
+
+async function allPlaces(
+  { catalog: { backupStorages } }: Services,
+  sql: Sql,
+): Promise<readonly BackupStorage[]> {
+  const places = [];
+  for (const { name } of await backupStorages.list(sql)) places.push(await backupStorages.find(sql, name));
+  return places.filter((place) => place !== undefined);
 }
 
 const folderOfImage = ({ folder }: Backup['images'][number]): string => folder;

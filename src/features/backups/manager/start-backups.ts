@@ -27,7 +27,9 @@ export function startBackups(options: TermContext): void {
   const every = (intervalMs: number, name: string, work: PeriodicWork['work']): void => {
     repeatInTerm(services, { name, intervalMs, work }, resources);
   };
-  every(oldBackupsMs, 'removal of old backups', (signal) => removeOldBackups(services, signal));
+  // A term may be shorter than its interval.
+  const removal = { name: 'removal of old backups', intervalMs: oldBackupsMs, firstMs: scheduleMs };
+  repeatInTerm(services, { ...removal, work: (signal) => removeOldBackups(services, signal) }, resources);
   every(trialsMs, 'trial restores of backups', async (signal) => {
     for (const id of await untriedClusters(services, signal)) await services.jobs.submit(trialOf(id));
   });

@@ -2,7 +2,7 @@ import Type, { type Static } from 'typebox';
 import { BackupPlace, Retained } from '../../core/operations.ts';
 import { keptImages } from '../../../../base/core/backups/retention.ts';
 import { ordinaryTables } from '../../core/ordinary-tables.ts';
-import { listObjects, objectStatements } from '../../../../base/engines/postgres/large-objects.ts';
+import { objectStatements } from '../../../../base/engines/postgres/large-objects.ts';
 import { unseal } from '../../../../base/core/trust/seal.ts';
 import { runProgram } from '../../../../base/system/run-program.ts';
 import {
@@ -13,6 +13,7 @@ import {
 } from '../../vault/table-copies.ts';
 import type { SealedFolder } from '../../vault/sealed-folder.ts';
 import { parseBody } from '../../../../agent/bodies.ts';
+import { selectedObjects } from '../table-rows/large-objects.ts';
 import { readRows } from '../table-rows/read-rows.ts';
 import { rowSecurityOf } from '../table-rows/row-security.ts';
 import { withSnapshot } from '../table-rows/snapshot.ts';
@@ -90,7 +91,7 @@ async function store(context: OperationContext, request: Request, folder: Sealed
     for (const statement of await storageParametersOf(session, tables, 'partitioned'))
       await add(`${statement};\n`);
     for (const table of tables) for await (const lines of readRows(session, table)) await add(lines);
-    for (const { id } of request.schema === null ? await listObjects(session) : [])
+    for (const { id } of await selectedObjects(session, request))
       for await (const statement of objectStatements(session, id)) await add(statement);
     // Values of sequences, and rows that are on the compute node. After the rows, so that no sequence is behind them.
     await add(await dump(['--section=data']));

@@ -17,8 +17,23 @@ interface Selected {
   readonly tables: readonly SelectedTable[];
 }
 
-/** All of a whole database. Otherwise those that a column of type oid or lo names. */
-async function selectedObjects(
+/** A query for each place in these tables that holds an oid: below domains, arrays and composite types. */
+const oidQueries = `
+  WITH RECURSIVE place (type, query) AS (
+    SELECT atttypid, format('SELECT %I FROM %s', attname, attrelid::regclass)
+      FROM pg_attribute WHERE attrelid = ANY ($1::regclass[]) AND attnum > 0
+    UNION ALL
+    SELECT part.type, format('SELECT %s FROM (%s) AS whole (value)', part.expression, query)
+      FROM place JOIN pg_type ON pg_type.oid = place.type,
+           LATERAL (SELECT typbasetype, 'value' WHERE typtype = 'd'
+                    UNION ALL SELECT typelem, 'unnest(value)' WHERE typtype = 'b' AND typcategory = 'A'
+                    UNION ALL SELECT atttypid, format('(value).%I', attname) FROM pg_attribute WHERE attrelid = typrelid AND attnum > 0
+                   ) AS part (type, expression))
+  SELECT format('SELECT DISTINCT value::oid::int8 AS id FROM (%s) AS found (value) WHERE value IS NOT NULL', query) AS query
+    FROM place WHERE type = 'oid'::regtype`;
+
+/** All of a whole database. Otherwise those that a value of type oid or lo names. */
+export async function selectedObjects(
   session: SqlSession,
   { schema, tables }: Selected,
 ): Promise<readonly LargeObject[]> {
@@ -27,12 +42,7 @@ async function selectedObjects(
   const names = tables
     .filter(({ hasRows }) => hasRows)
     .map((one) => `${quoteIdentifier(one.schema)}.${quoteIdentifier(one.table)}`);
-  const columns = await session.rows(
-    `SELECT format('SELECT DISTINCT %1$I::oid::int8 AS id FROM %2$s WHERE %1$I IS NOT NULL', attname, attrelid::regclass) AS query
-       FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid
-      WHERE attrelid = ANY ($1::regclass[]) AND attnum > 0 AND 'oid'::regtype IN (atttypid, typbasetype)`,
-    [textArray(names)],
-  );
+  const columns = await session.rows(oidQueries, [textArray(names)]);
   const named = new Set<number>();
   for (const column of columns)
     for (const row of await session.query(textOf(column, 'query'), readingObjects))

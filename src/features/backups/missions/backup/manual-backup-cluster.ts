@@ -11,7 +11,7 @@ import { parallel, serial, type Step } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import { storageName } from '../backup-storage/parameters.ts';
 import { requireCluster } from '../../../../control/missions/shard-parameters.ts';
-import { requirePlace } from './place.ts';
+import { placeOfCluster, requirePlace } from './place.ts';
 import { backupPrepared } from './prepared.ts';
 import { recordBackup } from './record-step.ts';
 import { storeMetadata, storeShard } from './store-steps.ts';
@@ -67,8 +67,16 @@ export const manualBackupCluster = defineMission<Services>()({
 
   async prepare({ services, signal, jobId }, paras) {
     const { catalog } = services;
-    const { name: storage } = await requirePlace(services, paras.storage, signal);
-    if (paras.cluster_id === metadataOnly) return { clusterName: 'the metadata server', storage, shards: [] };
+    if (paras.cluster_id === metadataOnly) {
+      const { name } = await requirePlace(services, paras.storage, signal);
+      return { clusterName: 'the metadata server', storage: name, shards: [] };
+    }
+    const { name: storage } = await placeOfCluster(
+      services,
+      clusterId(paras.cluster_id),
+      paras.storage,
+      signal,
+    );
     return catalog.database.read(async (sql) => {
       const cluster = await requireCluster(catalog, sql, paras.cluster_id);
       // A split may put its new shard into use at any time. In this order of the reads, one of them finds the shard.

@@ -23,6 +23,25 @@ export async function requirePlace(
   throw new KlusterError('no_backup_storage', which);
 }
 
+/**
+ * The storage with this name. Without one, that of the cluster's newest backup, because daily backups follow the last one.
+ * @throws KlusterError no_backup_storage
+ */
+export async function placeOfCluster(
+  services: Services,
+  cluster: ClusterId,
+  name: string | undefined,
+  signal?: AbortSignal,
+): Promise<BackupStorage> {
+  const { database, backups, backupStorages } = services.catalog;
+  if (name !== undefined) return requirePlace(services, name, signal);
+  const used = await database.read(
+    async (sql) => backupStorages.find(sql, (await backups.list(sql, cluster))[0]?.storage),
+    signal,
+  );
+  return used ?? requirePlace(services, undefined, signal);
+}
+
 /** A backup storage as agents' operations expect it. */
 export interface PlaceOrder {
   /** Name of the storage. */

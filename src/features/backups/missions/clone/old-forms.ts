@@ -9,7 +9,7 @@ import { serial } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import { outputOf } from '../../../../control/missions/attachment-parts.ts';
 import { manualBackupCluster } from '../backup/manual-backup-cluster.ts';
-import { requirePlace } from '../backup/place.ts';
+import { placeOfCluster } from '../backup/place.ts';
 import { restoreViolation } from '../restore/choose-backup.ts';
 import { isSameName } from './coming-names.ts';
 import { cloneCodes as codes, cloneParas, clonePrepared, type CloneOrder } from './parameters.ts';
@@ -56,15 +56,12 @@ async function clusterCalled(
 
 const backupPrepared = Type.Object({ id: Type.Integer(), name: Type.String(), storage: Type.String() });
 
-/** Into the storage that the cluster uses, because its daily backups follow the last one. */
 async function backupOf(services: Services, name: string): Promise<Type.Static<typeof backupPrepared>> {
-  const { database, backups } = services.catalog;
   const cluster = await clusterCalled(services, name, { alsoDeleted: false });
-  const [newest] = await database.read((sql) => backups.list(sql, cluster.id));
   return {
     id: cluster.id,
     name: cluster.name,
-    storage: (await requirePlace(services, newest?.storage)).name,
+    storage: (await placeOfCluster(services, cluster.id, undefined)).name,
   };
 }
 

@@ -1,9 +1,10 @@
 import { Check } from 'typebox/value';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import { clusterId } from '../../../../base/core/ids.ts';
 import { defineMission } from '../../../../control/jobs/mission.ts';
 import { serial, type Step } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
-import { requirePlace } from '../backup/place.ts';
+import { placeOfCluster, requirePlace } from '../backup/place.ts';
 import { childJob } from '../../../../control/missions/child-job.ts';
 import { requireCluster } from '../../../../control/missions/shard-parameters.ts';
 import { backupEntries, logicalBackupParas } from './backup-parameters.ts';
@@ -43,10 +44,14 @@ export const logicalBackup = defineMission<Services>()({
 
   async prepare({ services, signal }, paras) {
     const { catalog } = services;
-    const { name: storage } = await requirePlace(services, undefined, signal);
+    const place = await placeOfCluster(services, clusterId(paras.cluster_id), undefined, signal);
     return catalog.database.read(async (sql) => {
       const cluster = await requireCluster(catalog, sql, paras.cluster_id);
       const known = await catalog.tableBackups.list(sql, cluster.id);
+      // fetch-table finds the copies of a table in one storage only.
+      const used = known.find((one) => one.storage !== '')?.storage;
+      const storage =
+        used !== undefined && (await catalog.backupStorages.exists(sql, used)) ? used : place.name;
       const entries = backupEntries(paras).map((entry) => {
         const former = known.find(({ tables }) => tables === entry.tables);
         const isStored = entry.window !== '' || former === undefined || former.window === '';
