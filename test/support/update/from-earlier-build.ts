@@ -1,21 +1,17 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import type { ComputeNodeJson } from '../../../src/base/core/api/rest-types.ts';
-import { enginesDirectory, findPostgres } from '../../../src/base/engines/installation/installation.ts';
-import type { PostgresInstallation } from '../../../src/base/engines/installation/postgres-installation.ts';
 import { definitionLogTable } from '../../../src/control/catalog/logs/cluster-logs.ts';
 import { isCompacted } from '../../../src/control/catalog/logs/compaction.ts';
 import { homeAt } from '../../../src/control/manager/home.ts';
-import { readLiveProcess } from '../../../src/control/manager/process-file.ts';
 import { CatalogProbe } from '../catalog/catalog-probe.ts';
 import { changeConfig } from '../managers/change-config.ts';
-import { installMs, runIn } from '../clone.ts';
-import { kluster, status, succeeds } from '../command-line.ts';
-import { copyEngines, earlierBuild, replaceExtension } from './earlier-build.ts';
-import { ownDirectory } from '../scratch.ts';
+import { installMs } from '../clone.ts';
+import { kluster } from '../command-line.ts';
+import { earlierBuild } from './earlier-build.ts';
 import { timeAfterCommits } from '../time-after-commits.ts';
 import { EarlierApplication } from './earlier-application.ts';
+import { EarlierSite, patiently } from './earlier-site.ts';
 import { earlierTables } from './earlier-tables.ts';
 
 interface EarlierVersion {
@@ -26,68 +22,25 @@ interface EarlierVersion {
 }
 
 const size = ['--ha-mode', 'no_rep', '--shards', '2', '--nodes', '1', '--dbcfg', '1'];
-const patiently = { timeout: 240_000, interval: 1000 };
 const renewing = /index_earlier|rebuild_indexes/;
 
 let home: string;
-let build: string;
-let today: PostgresInstallation;
+let site: EarlierSite;
 const sessions: EarlierApplication[] = [];
 
-const earlier = (...words: readonly string[]): Promise<string> =>
-  runIn(
-    build,
-    'env',
-    `KLUSTER_ENGINES=${enginesDirectory()}`,
-    process.execPath,
-    'bin/kluster',
-    '--home',
-    home,
-    ...words,
-  );
-
-async function connect(cluster: string, comp: number, run = current): Promise<EarlierApplication> {
-  const url = await run('url', '--cluster', cluster, '--comp', String(comp));
+async function connect(cluster: string, comp: number): Promise<EarlierApplication> {
+  const url = await site.run('url', '--cluster', cluster, '--comp', String(comp));
   const session = await EarlierApplication.connect(url.trim(), `compute node ${String(comp)}`);
   sessions.push(session);
   return session;
 }
 
-function current(...words: readonly string[]): Promise<string> {
-  return succeeds(home, ...words);
-}
-
 const written = (): readonly number[] => sessions.flatMap(({ kept }) => kept);
-
-async function comps(cluster: number): Promise<readonly ComputeNodeJson[]> {
-  return (await status(home)).clusters[cluster - 1]?.comps ?? [];
-}
-
-async function restartProgram(name: 'manager' | 'agent'): Promise<void> {
-  const { pid } = (await readLiveProcess(join(home, 'run', `${name}.pid`))) ?? expect.fail(`no ${name} runs`);
-  process.kill(pid);
-  // A process that has ended has no command line, also before its parent has noticed.
-  await expect
-    .poll(() => readFile(`/proc/${String(pid)}/cmdline`, 'utf8').catch(() => ''), patiently)
-    .toBe('');
-  await current('up', '--no-cluster');
-}
 
 /** @returns a session that writes through the restarted node */
 async function restartNode(comp: number, writer: EarlierApplication): Promise<EarlierApplication> {
   await writer.end();
-  const { hostaddr, port } =
-    (await comps(1)).find(({ comp_id: id }) => id === comp) ?? expect.fail('no such node');
-  await current(
-    'control-instance',
-    '--hostaddr',
-    hostaddr,
-    '--port',
-    String(port),
-    '--control',
-    'restart',
-    '--watch',
-  );
+  await site.restartNode(comp);
   const session = await connect('1', comp);
   session.startWriting();
   return session;
@@ -126,14 +79,11 @@ export function testUpdateFrom({ commit, extension, hostaddr }: EarlierVersion):
   let restoreTime: string;
 
   beforeAll(async () => {
-    [today, build] = [await findPostgres(), await earlierBuild(commit)];
-    const directory = await ownDirectory();
-    home = join(directory, 'home');
-    await copyEngines(build, join(directory, 'engines'));
-    process.env['KLUSTER_ENGINES'] = join(directory, 'engines');
-    await earlier('up', '--hostaddr', hostaddr, '--no-cluster');
-    await earlier('create-cluster', '--nick-name', 'kept', ...size, '--comps', '2', '--watch');
-    [first, second] = [await connect('1', 1, earlier), await connect('1', 2, earlier)];
+    site = await EarlierSite.install(await earlierBuild(commit));
+    ({ home } = site);
+    await site.run('up', '--hostaddr', hostaddr, '--no-cluster');
+    await site.run('create-cluster', '--nick-name', 'kept', ...size, '--comps', '2', '--watch');
+    [first, second] = [await connect('1', 1), await connect('1', 2)];
   }, 2 * installMs);
   afterAll(async () => {
     await Promise.allSettled(sessions.map((session) => session.end()));
@@ -149,8 +99,8 @@ export function testUpdateFrom({ commit, extension, hostaddr }: EarlierVersion):
     await first.rows("SELECT lo_from_bytea(7001, 'first')");
     await second.rows("SELECT lo_from_bytea(7002, 'second')");
     const storage = ['--name', 'local', '--stype', 'LOCAL', '--path', join(home, '..', 'backups')];
-    await earlier('create-backup-storage', ...storage, '--watch');
-    await earlier('manual-backup-cluster', '--cluster-id', '1', '--urgent', '--watch');
+    await site.run('create-backup-storage', ...storage, '--watch');
+    await site.run('manual-backup-cluster', '--cluster-id', '1', '--urgent', '--watch');
     restoreTime = await timeAfterCommits();
     await second.writeRound();
     await first.expectContent(written());
@@ -158,9 +108,7 @@ export function testUpdateFrom({ commit, extension, hostaddr }: EarlierVersion):
 
   test('applications work during the update, and the manager renews the indexes', async () => {
     for (const session of [first, second]) session.startWriting();
-    await replaceExtension(today, await findPostgres());
-    await restartProgram('manager');
-    await restartProgram('agent');
+    await site.update();
     first = await restartNode(1, first);
     await expect.poll(() => first.kept.length, patiently).toBeGreaterThan(1);
     for (const table of earlierTables) {
@@ -187,7 +135,7 @@ export function testUpdateFrom({ commit, extension, hostaddr }: EarlierVersion):
       await first.rows(`ALTER TABLE ${name} ADD COLUMN added int DEFAULT 1`);
       await second.rows(`ALTER TABLE ${name} ALTER COLUMN added TYPE text`);
     }
-    await current('add-comps', '--cluster-id', '1', '--comps', '1', '--watch');
+    await site.run('add-comps', '--cluster-id', '1', '--comps', '1', '--watch');
     const third = await connect('1', 3);
     await third.writeRound();
     await expectUsable(third, written());
@@ -213,17 +161,17 @@ export function testUpdateFrom({ commit, extension, hostaddr }: EarlierVersion):
     const log = definitionLogTable((await probe.cluster(1)).name);
     await first.rows('CREATE VIEW churn AS SELECT 1; DROP VIEW churn;'.repeat(400));
     await changeConfig(homeAt(home), { retention: { definitionDays: 6 / 86_400 } });
-    await restartProgram('manager');
+    await site.restartProgram('manager');
     const verdict = async (): Promise<string | undefined> =>
       (await probe.rows(`SELECT id FROM ${log} WHERE NOT ${isCompacted} LIMIT 1`)).length === 0
         ? 'compacted'
         : (await readFile(homeAt(home).managerLog, 'utf8')).match(/.*DDL log.*/g)?.at(-1);
     await expect.poll(verdict, patiently).toBe('compacted');
     await changeConfig(homeAt(home), { retention: {} });
-    await restartProgram('manager');
+    await site.restartProgram('manager');
     // Without a snapshot, the node must apply the log.
     await probe.change('UPDATE kluster_all_ddl_snapshots SET postgres_major = 99');
-    await current('add-comps', '--cluster-id', '1', '--comps', '1', '--watch');
+    await site.run('add-comps', '--cluster-id', '1', '--comps', '1', '--watch');
     const fourth = await connect('1', 4);
     await fourth.writeRound();
     await fourth.rows('INSERT INTO ticket DEFAULT VALUES');
@@ -232,10 +180,10 @@ export function testUpdateFrom({ commit, extension, hostaddr }: EarlierVersion):
   });
 
   test('the earlier backup is restored, and gets working indexes', async () => {
-    await current('create-cluster', '--nick-name', 'restored', ...size, '--comps', '1', '--watch');
+    await site.run('create-cluster', '--nick-name', 'restored', ...size, '--comps', '1', '--watch');
     const clusters = ['--src-cluster-id', '1', '--dst-cluster-id', '2'];
-    await current('cluster-restore', ...clusters, '--restore-time', restoreTime, '--watch');
-    const restored = await connect('2', (await comps(2))[0]?.comp_id ?? 0);
+    await site.run('cluster-restore', ...clusters, '--restore-time', restoreTime, '--watch');
+    const restored = await connect('2', (await site.comps(2))[0]?.comp_id ?? 0);
     await restored.writeRound();
     await expect.poll(doctorsReport, patiently).not.toMatch(renewing);
     await expectUsable(restored, restored.kept);
