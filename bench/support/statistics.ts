@@ -1,6 +1,8 @@
-/** For an even number of values, the higher one in the middle; NaN without values. */
+/** NaN without values. */
 export function median(values: readonly number[]): number {
-  return values.toSorted((one, other) => one - other)[Math.floor(values.length / 2)] ?? Number.NaN;
+  const sorted = values.toSorted((one, other) => one - other);
+  const middle = (sorted.length - 1) / 2;
+  return ((sorted[Math.floor(middle)] ?? Number.NaN) + (sorted[Math.ceil(middle)] ?? Number.NaN)) / 2;
 }
 
 /** The smallest value that is not exceeded by `percent` of the values; NaN without values. */

@@ -34,7 +34,7 @@ function chosenParts(filters: readonly string[]): readonly Part[] {
 
 function canRun({ name, needs }: Part): boolean {
   if (needs === undefined || spawnSync(needs, ['--version']).status === 0) return true;
-  console.log(`${name}: skipped, because ${needs} is not installed`);
+  console.log(`${name}: not run, because ${needs} is not installed`);
   return false;
 }
 
@@ -71,7 +71,7 @@ async function main(): Promise<number> {
     options: { status: { type: 'boolean' }, again: { type: 'boolean' }, since: { type: 'string' } },
     allowPositionals: true,
   });
-  const parts = chosenParts(positionals).filter(canRun);
+  const parts = chosenParts(positionals);
   // Results are no change of the sources, wherever they are.
   if ((await mkdir(directory, { recursive: true })) !== undefined)
     await writeFile(join(directory, '.gitignore'), '*\n');
@@ -81,7 +81,7 @@ async function main(): Promise<number> {
     values.status === true ||
     (await whileLocked(join(directory, 'lock'), async () => {
       const before = await readHistory(accepted);
-      const pending = values.again === true ? parts : pendingParts(parts, before);
+      const pending = (values.again === true ? parts : pendingParts(parts, before)).filter(canRun);
       return pending.length === 0 || runParts(pending, sources, before);
     }));
   const history = await readHistory(accepted);

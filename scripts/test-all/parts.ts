@@ -10,7 +10,7 @@ export interface Part {
   readonly environment?: Readonly<Record<string, string>>;
   /** Whether it needs the whole machine. */
   readonly isExclusive: boolean;
-  /** A program without which it is skipped. */
+  /** A program without which it cannot run. */
   readonly needs?: string;
 }
 

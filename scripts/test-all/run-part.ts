@@ -18,6 +18,10 @@ interface Run {
   readonly signal: AbortSignal;
 }
 
+/** A variable that shortens a test, or names another build, would record a pass that the sources have not earned. */
+const inherited = (): NodeJS.ProcessEnv =>
+  Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('KLUSTER_TEST_')));
+
 function signalGroup(pid: number | undefined, signal: NodeJS.Signals): void {
   try {
     if (pid !== undefined) process.kill(-pid, signal);
@@ -36,7 +40,7 @@ export async function runPart(part: Part, { worker, log, signal }: Run): Promise
   const child = spawn('setpriv', ['--pdeathsig', 'INT', process.execPath, ...part.command], {
     stdio: ['ignore', file.fd, file.fd],
     detached: true,
-    env: { ...process.env, ...part.environment, NO_COLOR: '1', ...(!part.isExclusive && shared) },
+    env: { ...inherited(), ...part.environment, NO_COLOR: '1', ...(!part.isExclusive && shared) },
   });
   let killing: NodeJS.Timeout | undefined;
   const interrupt = (): void => {

@@ -19,7 +19,7 @@ const meanings: Readonly<Record<Verdict, string>> = {
   follows: 'needs an object that was refused before, or that has other contents',
   storage: 'shows files, statistics or catalog rows of PostgreSQL itself',
   unordered: 'depends on an order of rows, or on gaps in sequences, that PostgreSQL does not promise',
-  lenient: 'refused by PostgreSQL alone, for a limit of its own storage; the tables keep working',
+  lenient: 'refused by PostgreSQL alone, mostly for a limit of its own storage; the tables keep working',
   error: 'refused by the compute node alone, with another error code',
   rows: 'wrong rows, or a wrong command tag',
   accepted: 'refused by PostgreSQL alone, for another reason',

@@ -26,7 +26,8 @@ async function runPart(
   if (failures.length === 0) return { tests, failures };
   const plain = await suite.run([...namesOf(failures)], servers.plain, directory);
   const everywhere = namesOf(plain.failures);
-  return { tests, failures: failures.filter(({ test }) => !everywhere.has(test)) };
+  for (const test of everywhere) console.log(`  fails on PostgreSQL too: ${test}`);
+  return { tests: tests - everywhere.size, failures: failures.filter(({ test }) => !everywhere.has(test)) };
 }
 
 function summarise(name: string, outcomes: readonly Outcome[]): void {
@@ -42,7 +43,7 @@ function summarise(name: string, outcomes: readonly Outcome[]): void {
   }
 }
 
-/** Sets the exit code if a test fails only on the compute node, and no known difference explains it. */
+/** Sets the exit code if a test fails only on the compute node, and no known difference explains it, or if a part tests nothing. */
 export async function runSuite(suite: Suite, { chosen, details }: SuiteOrder): Promise<void> {
   const all = await suite.parts();
   const outcomes: Outcome[] = [];
@@ -50,6 +51,7 @@ export async function runSuite(suite: Suite, { chosen, details }: SuiteOrder): P
     for (const part of chosen.length === 0 ? all : [chosen]) {
       const outcome = await runPart(suite, part, servers, directory);
       outcomes.push(outcome);
+      if (outcome.tests <= 0) process.exitCode = 1;
       console.log(`${part[0] ?? ''} … ${part.at(-1) ?? ''}: ${String(outcome.tests)} tests`);
       for (const test of namesOf(outcome.failures.filter((failure) => differenceOf(failure) === undefined)))
         console.log(`  not explained: ${test}`);
