@@ -84,6 +84,18 @@ take(CreatedbStmt *statement, const char *name, const char *otherwise)
 	return value;
 }
 
+/* PostgreSQL 17 refuses these options for another provider even as DEFAULT. A repeated one stays, so that it is refused. */
+static const char *
+take_away(CreatedbStmt *statement, const char *name)
+{
+	DefElem *option = kluster_given_option(statement->options, name);
+	const char *value = take(statement, name, NULL);
+
+	if (kluster_given_option(statement->options, name) == NULL)
+		statement->options = list_delete_ptr(statement->options, option);
+	return value;
+}
+
 static char
 provider_named(const char *name)
 {
@@ -109,8 +121,8 @@ take_category(CreatedbStmt *statement, const char *option, const char *both, con
 static void
 take_provider(CreatedbStmt *statement, KlusterLocale *locale, const char *both)
 {
-	const char *icu = take(statement, "icu_locale", NULL);
-	const char *builtin = take(statement, "builtin_locale", NULL);
+	const char *icu = take_away(statement, "icu_locale");
+	const char *builtin = take_away(statement, "builtin_locale");
 
 	locale->provider = provider_named(take(statement, "locale_provider", "libc"));
 	locale->rules = take(statement, "icu_rules", NULL);
