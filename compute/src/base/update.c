@@ -118,6 +118,9 @@ run_updater(const char *database)
 	return *updated;
 }
 
+/* The limit of connections after an interrupted DROP DATABASE. Nobody can connect. Early minor versions have no name for it. */
+#define HALF_DROPPED (-2)
+
 /* Except postgres, and template0, which lacks the extension. One that accepts no connections can be opened or copied later. */
 static List *
 other_databases(MemoryContext context)
@@ -132,7 +135,7 @@ other_databases(MemoryContext context)
 		Form_pg_database database = (Form_pg_database) GETSTRUCT(tuple);
 		MemoryContext caller = MemoryContextSwitchTo(context);
 
-		if (strcmp(NameStr(database->datname), "template0") != 0 &&
+		if (database->datconnlimit != HALF_DROPPED && strcmp(NameStr(database->datname), "template0") != 0 &&
 			strcmp(NameStr(database->datname), KLUSTER_HOME_DATABASE) != 0)
 			names = lappend(names, pstrdup(NameStr(database->datname)));
 		MemoryContextSwitchTo(caller);

@@ -97,7 +97,6 @@ kluster_connect_worker(const char *database)
 		{"default_transaction_read_only", "off"},
 		{"default_transaction_isolation", "read committed"},
 		{"exit_on_error", "off"},
-		{"role", "none"},
 		{"statement_timeout", "0"},
 		{"lock_timeout", "0"},
 		/* A member of a lock group, such as an applier, cannot lead parallel workers. */

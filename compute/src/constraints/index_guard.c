@@ -18,6 +18,7 @@
 #include "utils/syscache.h"
 
 #include "base/compat.h"
+#include "base/execute_privilege.h"
 #include "constraints/index_guard.h"
 #include "index/index_column.h"
 #include "index/index_definition.h"
@@ -49,10 +50,8 @@ kluster_entry_can_fail(Node *node, void *context)
 static bool
 check_function(Oid function, void *argument)
 {
-	if (function >= FirstNormalObjectId &&
-		!DatumGetBool(DirectFunctionCall2(has_function_privilege_id, ObjectIdGetDatum(function),
-										  CStringGetTextDatum("execute"))))
-		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, get_func_name(function));
+	if (function >= FirstNormalObjectId)
+		kluster_require_execute(function);
 	return false;
 }
 

@@ -308,6 +308,20 @@ describe('sizes', () => {
       expect(await pair.compare({ text: `SELECT ${call}` })).toBeUndefined();
   });
 
+  test('and other replaced functions need the privilege of their originals', async () => {
+    const functions = `nextval, currval, lastval, setval(regclass, bigint), setval(regclass, bigint, bool), pg_sequence_last_value,
+      pg_export_snapshot`;
+    const locally = (text: string) =>
+      pair.run(`RESET ROLE; SET kluster.local_ddl = on; ${text}; RESET kluster.local_ddl`);
+    await pair.run('CREATE ROLE counter; CREATE SEQUENCE tally; GRANT ALL ON tally TO PUBLIC');
+    await locally(`REVOKE EXECUTE ON FUNCTION ${functions} FROM PUBLIC`);
+    onTestFinished(() => locally(`GRANT EXECUTE ON FUNCTION ${functions} TO PUBLIC`));
+    await pair.run('SET ROLE counter');
+    const calls = `nextval(?) currval(?) lastval() setval(?,1) setval(?,1,true) pg_sequence_last_value(?) pg_export_snapshot()`;
+    for (const call of calls.replaceAll('?', "'tally'").split(' '))
+      expect(await pair.compare({ text: `SELECT ${call}` })).toBeUndefined();
+  });
+
   test('are an error while a shard is down, but not those of the compute node itself', async () => {
     await pair.node.shards[1]?.stop();
     await sql.query('SET kluster.failover_timeout = 0');

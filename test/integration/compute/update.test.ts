@@ -82,6 +82,8 @@ test('a start with a newer library updates every database, and tries again where
     await execute(database, `CREATE EXTENSION kluster VERSION '${older}'`);
   await execute('postgres', 'CREATE DATABASE used');
   await execute('postgres', 'CREATE DATABASE obstructed');
+  await execute('postgres', 'CREATE DATABASE half_dropped');
+  await execute('postgres', "UPDATE pg_database SET datconnlimit = -2 WHERE datname = 'half_dropped'");
   await execute(
     'obstructed',
     'CREATE FUNCTION kluster.retry_ddl() RETURNS void LANGUAGE sql AS $$SELECT NULL::void$$',

@@ -17,6 +17,7 @@
 
 #include "activity/sessions/signals.h"
 #include "base/compat.h"
+#include "base/execute_privilege.h"
 #include "cluster/calls/replaced_calls.h"
 #include "cluster/locks/holders.h"
 
@@ -162,9 +163,7 @@ signal_session(int session, const char *subject, TimestampTz started)
 static Datum
 signal_by_arguments(FunctionCallInfo fcinfo, const char *subject, Oid original)
 {
-	if (!DatumGetBool(DirectFunctionCall2(has_function_privilege_id, ObjectIdGetDatum(original),
-										  CStringGetTextDatum("execute"))))
-		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, get_func_name(original));
+	kluster_require_execute(original);
 	if (PG_ARGISNULL(0))
 		PG_RETURN_NULL();
 	if (PG_ARGISNULL(1))

@@ -13,6 +13,7 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
+#include "base/execute_privilege.h"
 #include "cluster/advisory/advisory.h"
 #include "cluster/calls/replaced_calls.h"
 #include "cluster/notify/notify.h"
@@ -59,10 +60,7 @@ kluster_cluster_support(PG_FUNCTION_ARGS)
 void
 kluster_check_replaced_call(const FmgrInfo *function)
 {
-	if (!DatumGetBool(DirectFunctionCall2(has_function_privilege_id,
-										  ObjectIdGetDatum(kluster_namesake(function->fn_oid, "pg_catalog")),
-										  CStringGetTextDatum("execute"))))
-		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, get_func_name(function->fn_oid));
+	kluster_require_execute(kluster_namesake(function->fn_oid, "pg_catalog"));
 }
 
 /* Also checks the privilege. */

@@ -17,6 +17,7 @@
 
 #include "base/assertion.h"
 #include "base/compat.h"
+#include "base/execute_privilege.h"
 #include "definitions/roles/lent_rights.h"
 
 /* In the cache; NULL: nothing is lent. */
@@ -102,9 +103,7 @@ kluster_end_loan_for_function(Oid function)
 		return;
 	end_loan();
 	/* PostgreSQL has checked it just before. */
-	if (!DatumGetBool(DirectFunctionCall2(has_function_privilege_id, ObjectIdGetDatum(function),
-										  CStringGetTextDatum("EXECUTE"))))
-		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, get_func_name(function));
+	kluster_require_execute(function);
 }
 
 void

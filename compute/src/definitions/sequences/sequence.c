@@ -26,12 +26,14 @@
 #include "tcop/pquery.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/resowner.h"
 
 #include "base/compat.h"
+#include "base/execute_privilege.h"
 #include "cluster/members/members.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/log/ddl_replay.h"
@@ -116,6 +118,7 @@ next_value(Oid relid, bool check_permissions)
 Datum
 kluster_nextval(PG_FUNCTION_ARGS)
 {
+	kluster_require_execute(F_NEXTVAL);
 	PG_RETURN_INT64(next_value(PG_GETARG_OID(0), true));
 }
 
@@ -244,6 +247,7 @@ set_value(Oid relid, int64 value, bool called)
 Datum
 kluster_setval(PG_FUNCTION_ARGS)
 {
+	kluster_require_execute(F_SETVAL_REGCLASS_INT8);
 	set_value(PG_GETARG_OID(0), PG_GETARG_INT64(1), true);
 	PG_RETURN_INT64(PG_GETARG_INT64(1));
 }
@@ -251,6 +255,7 @@ kluster_setval(PG_FUNCTION_ARGS)
 Datum
 kluster_setval_called(PG_FUNCTION_ARGS)
 {
+	kluster_require_execute(F_SETVAL_REGCLASS_INT8_BOOL);
 	set_value(PG_GETARG_OID(0), PG_GETARG_INT64(1), PG_GETARG_BOOL(2));
 	PG_RETURN_INT64(PG_GETARG_INT64(1));
 }
@@ -299,6 +304,7 @@ kluster_sequence_last_value(PG_FUNCTION_ARGS)
 {
 	Oid relid = PG_GETARG_OID(0);
 
+	kluster_require_execute(F_PG_SEQUENCE_LAST_VALUE);
 	if (get_rel_relkind(relid) == RELKIND_SEQUENCE &&
 		pg_class_aclcheck(relid, GetUserId(), ACL_SELECT | ACL_USAGE) == ACLCHECK_OK)
 		kluster_show_position(relid);

@@ -12,9 +12,11 @@
 #include "miscadmin.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
 #include "utils/hsearch.h"
 #include "utils/lsyscache.h"
 
+#include "base/execute_privilege.h"
 #include "definitions/sequences/sequence_block.h"
 #include "definitions/sequences/sequence_draw.h"
 #include "definitions/sequences/sequence_session.h"
@@ -220,12 +222,14 @@ current_value(Oid relid)
 Datum
 kluster_currval(PG_FUNCTION_ARGS)
 {
+	kluster_require_execute(F_CURRVAL);
 	return current_value(PG_GETARG_OID(0));
 }
 
 Datum
 kluster_lastval(PG_FUNCTION_ARGS)
 {
+	kluster_require_execute(F_LASTVAL);
 	if (!OidIsValid(last_used))
 		return lastval(fcinfo);
 	if (get_rel_relkind(last_used) != RELKIND_SEQUENCE)

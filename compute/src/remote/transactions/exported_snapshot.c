@@ -8,7 +8,9 @@
 #include "fmgr.h"
 #include "storage/lock.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
 
+#include "base/execute_privilege.h"
 #include "remote/connections/state.h"
 #include "remote/statements/branch.h"
 #include "remote/statements/metadata.h"
@@ -57,9 +59,11 @@ find_tag(const char *name, bool is_export, LOCKTAG *tag)
 Datum
 kluster_export_snapshot(PG_FUNCTION_ARGS)
 {
-	Datum name = pg_export_snapshot(fcinfo);
+	Datum name;
 	LOCKTAG tag;
 
+	kluster_require_execute(F_PG_EXPORT_SNAPSHOT);
+	name = pg_export_snapshot(fcinfo);
 	kluster_begin_isolation_now();
 	if (kluster_topology_if_set() != NULL && find_tag(TextDatumGetCString(name), true, &tag))
 		(void) LockAcquire(&tag, AccessShareLock, false, false);
