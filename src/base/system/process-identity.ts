@@ -165,8 +165,9 @@ export interface ProcessInDirectory extends ProcessIdentity {
 /** Running processes of a user whose working directory or arguments are below this directory. */
 export function findBelow(directory: string, uid: number): readonly ProcessInDirectory[] {
   const inside = (text: string): string | undefined => {
-    const start = text.indexOf(`${directory}/`);
-    return start === -1 ? undefined : text.slice(start);
+    // A path can follow the name of an option. A longer path that only contains the directory is another one.
+    const path = text.replace(/^[^/]*/u, '');
+    return path.startsWith(`${directory}/`) ? path : undefined;
   };
   return everyPid().flatMap((pid) => {
     if (!belongsTo(pid, uid)) return [];

@@ -7,6 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { lockFile } from '../../../src/base/system/file-lock.ts';
 import { lowerPriority } from '../../../src/base/system/low-priority.ts';
 import {
+  findBelow,
   findByArgument,
   identityOf,
   isAlive,
@@ -22,7 +23,8 @@ test('a command name with spaces and parentheses does not shift the fields', () 
 });
 
 test('a process is found by its argument, and another process with the same pid is not accepted', async () => {
-  const mark = `--mark=${String(process.pid)}-${String(Date.now())}`;
+  const directory = `/${String(process.pid)}-${String(Date.now())}`;
+  const mark = `--mark=/home${directory}/node`;
   const child = spawn(process.execPath, ['-e', 'console.log(); setTimeout(() => {}, 30000)', '--', mark]);
   onTestFinished(() => {
     child.kill('SIGKILL');
@@ -35,6 +37,8 @@ test('a process is found by its argument, and another process with the same pid 
   if (found === undefined) return;
   expect(isAlive(found)).toBe(true);
   expect(findByArgument(mark, uid + 1)).toEqual([]);
+  expect(findBelow(`/home${directory}`, uid)).toMatchObject([{ pid: child.pid }]);
+  expect(findBelow(directory, uid)).toEqual([]);
   const other = { ...found, startTime: found.startTime + 1 };
   expect(isAlive(other)).toBe(false);
   expect(sendSignal(other, 'SIGKILL')).toBe(false);
