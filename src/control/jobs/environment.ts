@@ -60,7 +60,11 @@ export class Interrupted extends Error {
   readonly why: 'stopped' | 'lost_leadership';
 
   constructor(why: 'stopped' | 'lost_leadership') {
-    super(why === 'stopped' ? 'the manager is being stopped' : 'this manager is no longer the leader');
+    super(
+      why === 'stopped'
+        ? 'the manager is being stopped, or its lead has ended'
+        : 'this manager is no longer the leader',
+    );
     this.why = why;
   }
 }

@@ -43,7 +43,7 @@ const stateOf = (engine: { version: string; directory: string } | undefined): Pa
 const describeUser = (uid: number | undefined): string =>
   uid === undefined ? 'not there, and not needed without root' : `uid ${String(uid)}`;
 
-const users: readonly Part[] = engineKinds.map(({ systemUser: name }) => ({
+const users: readonly Part[] = [...new Set(engineKinds.map(({ systemUser }) => systemUser))].map((name) => ({
   name: `user ${name}`,
   present: async () => {
     const user = await lookUpUser(name);

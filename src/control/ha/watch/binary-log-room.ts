@@ -115,7 +115,16 @@ export class BinaryLogRoom {
       new Map(servers.map((one) => [machineKey(one), one])),
       machinesAtOnce,
       async ([key, one]) => {
-        disks.set(key, (await machineRoomOf(this.#options, one, signal))?.paths ?? []);
+        const paths = (await machineRoomOf(this.#options, one, signal))?.paths ?? [];
+        // Without reserved blocks, as in the percentage of df.
+        disks.set(
+          key,
+          paths.map(({ path, usedMb, availableMb }) => ({
+            path,
+            totalMb: usedMb + availableMb,
+            availableMb,
+          })),
+        );
       },
     );
     const disksOf = (server: MysqlServer): readonly Disk[] => disks.get(machineKey(server)) ?? [];
