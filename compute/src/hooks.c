@@ -12,6 +12,7 @@
 
 #include "access/xact.h"
 #include "catalog/objectaccess.h"
+#include "catalog/pg_attrdef.h"
 #include "catalog/pg_proc.h"
 #include "commands/tablecmds.h"
 #include "executor/executor.h"
@@ -571,6 +572,8 @@ access_object(ObjectAccessType access, Oid class, Oid object, int column, void *
 	kluster_note_for_statistics(access, class, object, column);
 	if (access == OAT_POST_CREATE || access == OAT_POST_ALTER)
 		kluster_note_dependent(class, object, column);
+	if (access == OAT_DROP && class == AttrDefaultRelationId)
+		kluster_check_dropped_default(object);
 	if (access == OAT_DROP && class == RelationRelationId && column == 0)
 	{
 		kluster_note_dropped_view(object);

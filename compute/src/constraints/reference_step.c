@@ -129,6 +129,10 @@ may_refuse_null(Relation relation, AttrNumber column)
 			return true;
 		pull_varattnos(stringToNode(constraints->check[i].ccbin), 1, &checked);
 	}
+	/* Only the expressions of generated columns name other columns. */
+	for (int i = 0; constraints != NULL && constraints->has_generated_stored && i < constraints->num_defval;
+		 i++)
+		pull_varattnos(stringToNode(constraints->defval[i].adbin), 1, &checked);
 	return TupleDescAttr(RelationGetDescr(relation), column - 1)->attnotnull ||
 		   bms_is_member(column - FirstLowInvalidHeapAttributeNumber, checked) ||
 		   bms_is_member(-FirstLowInvalidHeapAttributeNumber, checked);

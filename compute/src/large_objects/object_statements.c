@@ -40,12 +40,15 @@ add_stand_in(KlusterObjectWork *work, const KlusterObject *object)
 
 /* Without a lock if PostgreSQL is going to refuse the statement, or to change nothing. An owner has all grant options. */
 static KlusterObject *
-object_for(Oid id, const char *command)
+object_for(Oid id, Node *statement)
 {
+	const char *command = CreateCommandName(statement);
 	KlusterObject *object = kluster_object_before_lock(id, command);
 	bool may_change =
 		lo_compat_privileges ||
-		kluster_rights_allow(object->rights, GetUserId(), ACL_GRANT_OPTION_FOR(ACL_ALL_RIGHTS_LARGEOBJECT));
+		(IsA(statement, GrantStmt) ? kluster_rights_allow(object->rights, GetUserId(),
+														  ACL_GRANT_OPTION_FOR(ACL_ALL_RIGHTS_LARGEOBJECT))
+								   : has_privs_of_role(GetUserId(), kluster_rights_owner(object->rights)));
 
 	/* An object of an earlier version must make room for its stand-in. */
 	return may_change || LargeObjectExists(id) ? kluster_lock_object(id, command) : object;
@@ -117,7 +120,7 @@ kluster_begin_object_statement(Node *statement, const char *source)
 	foreach(cell, named_objects(statement))
 		ids = list_append_unique_oid(ids, oidparse(lfirst(cell)));
 	foreach(cell, ids)
-		add_stand_in(&work, object_for(lfirst_oid(cell), CreateCommandName(statement)));
+		add_stand_in(&work, object_for(lfirst_oid(cell), statement));
 	if (IsA(statement, DropOwnedStmt))
 		stand_in_for_roles(&work, castNode(DropOwnedStmt, statement)->roles);
 	else if (IsA(statement, ReassignOwnedStmt))

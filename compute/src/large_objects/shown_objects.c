@@ -169,6 +169,9 @@ kluster_description_support(PG_FUNCTION_ARGS)
 			? !kluster_has_object_tables()
 			: !is_catalog_of_objects(list_nth(call->args, count == 2 ? 1 : 0)))
 		PG_RETURN_POINTER(NULL);
+	/* The planner has judged the original. A parallel worker does not share the transaction on the shards. */
+	if (root != NULL && root->glob != NULL)
+		root->glob->parallelModeOK = root->glob->parallelModeNeeded = false;
 	call = copyObject(call);
 	call->funcid = LookupFuncName(list_make2(makeString("kluster"), makeString("large_object_description")),
 								  count, types, false);

@@ -52,7 +52,7 @@ typedef struct Cursor
 	bool lacks_snapshots;
 	bool is_finished;
 	bool is_fetched;
-	bool is_left_behind; /* by a function of another user, and not fetched since */
+	bool is_left_behind; /* a function of another user has begun to read it, and nobody since */
 	KlusterSurroundings holder;
 	Lender *lender;
 	Oid role;				  /* of the session, when the holder got it */
@@ -371,8 +371,8 @@ kluster_follow_call(FmgrHookEventType event)
 
 		if (cursor->depth <= depth)
 			continue;
-		cursor->is_left_behind |=
-			event == FHET_END && cursor->lender == NULL && cursor->holder.user != GetUserId();
+		cursor->is_left_behind |= event == FHET_END && cursor->is_fetched && cursor->lender == NULL &&
+								  cursor->holder.user != GetUserId();
 		hand_over(cursor, next_holder(cursor, event));
 		if (event == FHET_END && !cursor->is_fetched && !cursor->is_finished &&
 			cursor->portal->status == PORTAL_READY)

@@ -285,26 +285,26 @@ renew_table(Oid relid, const ReindexStmt *statement)
 	}
 }
 
-/* Those of the statement whose functions may have changed. The caller has locked the tables. */
+/* Those whose functions may have changed; a renewal can include more than the statement names. The caller has locked the tables. */
 static List *
-global_keys_to_check(Oid relid, const ReindexStmt *statement)
+global_keys_to_check(Oid relid)
 {
 	List *keys = NIL;
 	ListCell *table;
 	ListCell *cell;
 
 	foreach(table, kluster_replaying() ? NIL : tables_of(relid, NoLock))
-		foreach(cell, indexes_to_renew(lfirst_oid(table), statement))
+		foreach(cell, indexes_to_renew(lfirst_oid(table), NULL))
 			if (has_replaceable_parts(lfirst_oid(cell)) && OidIsValid(kluster_global_index(lfirst_oid(cell))))
 				keys = list_append_unique_oid(keys, kluster_global_index(lfirst_oid(cell)));
 	return keys;
 }
 
 void
-kluster_finish_concurrent_renewal(Oid relid, const ReindexStmt *statement)
+kluster_finish_concurrent_renewal(Oid relid)
 {
 	MemoryContext caller = MemoryContextSwitchTo(PortalContext);
-	List *keys = global_keys_to_check(relid, statement);
+	List *keys = global_keys_to_check(relid);
 	ListCell *cell;
 
 	MemoryContextSwitchTo(caller);
@@ -364,7 +364,7 @@ kluster_renew_indexes(Oid relid, Node *statement)
 		kluster_review_keys(lfirst_oid(cell));
 	}
 	if (!kluster_reindexes_concurrently(statement))
-		foreach(cell, global_keys_to_check(relid, castNode(ReindexStmt, statement)))
+		foreach(cell, global_keys_to_check(relid))
 			kluster_recheck_global_key(lfirst_oid(cell));
 	if (!kluster_replaying())
 		kluster_rewrite_tables(known);

@@ -27,7 +27,7 @@ extern bool kluster_renews_indexes(Oid relid, const ReindexStmt *statement);
 extern void kluster_renew_indexes(Oid relid, Node *statement);
 
 /* After it, with CONCURRENTLY. If global keys need a check, commits first, so that others can write meanwhile. */
-extern void kluster_finish_concurrent_renewal(Oid relid, const ReindexStmt *statement);
+extern void kluster_finish_concurrent_renewal(Oid relid);
 
 /* Executes any other one. */
 extern void kluster_repair_indexes(Oid relid);

@@ -482,10 +482,9 @@ kluster_check_temporary_dependents(void)
 }
 
 void
-kluster_check_temporary_constants(const Node *statement, ObjectAddress definition)
+kluster_check_temporary_constants(bool is_new_aggregate, ObjectAddress definition)
 {
-	List *named =
-		OidIsValid(own_schema()) ? kluster_named_in_constants(&definition, IsA(statement, DefineStmt)) : NIL;
+	List *named = OidIsValid(own_schema()) ? kluster_named_in_constants(&definition, is_new_aggregate) : NIL;
 	List *uses = NIL;
 	const ObjectAddresses *temporary = named == NIL ? NULL : temporary_objects(&uses);
 	ListCell *cell;

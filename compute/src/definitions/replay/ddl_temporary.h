@@ -23,6 +23,6 @@ extern void kluster_check_temporary_sources(Node *statement);
 extern void kluster_check_temporary_dependents(void);
 
 /* The same for the constants of an object that the statement has created or changed (named_in_constants.h). */
-extern void kluster_check_temporary_constants(const Node *statement, ObjectAddress definition);
+extern void kluster_check_temporary_constants(bool is_new_aggregate, ObjectAddress definition);
 
 #endif

@@ -305,6 +305,27 @@ may_change_function(const Node *statement)
 		   (IsA(statement, CreateFunctionStmt) && ((const CreateFunctionStmt *) statement)->replace);
 }
 
+static bool
+keeps_expressions(const Node *statement)
+{
+	return IsA(statement, RenameStmt) || IsA(statement, AlterOwnerStmt) ||
+		   IsA(statement, AlterObjectSchemaStmt) || IsA(statement, AlterFunctionStmt);
+}
+
+void
+kluster_check_dropped_default(Oid object)
+{
+	ListCell *cell;
+
+	foreach(cell, kluster_replaying() ? NIL : dependents)
+	{
+		const ObjectAddress *dependent = lfirst(cell);
+
+		if (dependent->classId == AttrDefaultRelationId && oid_of(dependent) == object)
+			kluster_check_temporary_constants(false, (ObjectAddress){AttrDefaultRelationId, object, 0});
+	}
+}
+
 void
 kluster_lock_dependencies(const Node *statement, KlusterLogEntry *entry)
 {
@@ -318,8 +339,8 @@ kluster_lock_dependencies(const Node *statement, KlusterLogEntry *entry)
 		const ObjectAddress *dependent = lfirst(cell);
 
 		lock_for(catalog, dependent, entry->source);
-		if (!kluster_replaying())
-			kluster_check_temporary_constants(statement,
+		if (!kluster_replaying() && !keeps_expressions(statement))
+			kluster_check_temporary_constants(IsA(statement, DefineStmt),
 											  (ObjectAddress){dependent->classId, oid_of(dependent), 0});
 		if (dependent->classId == ProcedureRelationId && may_change_function(statement) &&
 			func_volatile(dependent->objectId) != PROVOLATILE_IMMUTABLE)

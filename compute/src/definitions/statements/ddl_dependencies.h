@@ -19,6 +19,9 @@ extern void kluster_begin_dependencies(Node *statement);
 /* Records an object that the statement has created or changed. */
 extern void kluster_note_dependent(Oid class, Oid object, int column);
 
+/* Other compute nodes also compute a default that the statement creates and drops again. */
+extern void kluster_check_dropped_default(Oid object);
+
 /*
  * After the statement: locks what these objects need. Raises 40001 if another transaction has taken it away.
  * Completes the entry, or takes its text away if IF NOT EXISTS has skipped the statement.

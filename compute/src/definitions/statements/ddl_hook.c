@@ -305,7 +305,7 @@ reindex(const KlusterCall *call, Oid relid)
 	if (!kluster_replaying())
 		kluster_complete_global_keys(relid, statement);
 	if (renews && kluster_reindexes_concurrently((Node *) statement))
-		kluster_finish_concurrent_renewal(kluster_reindexed_table((Node *) statement), statement);
+		kluster_finish_concurrent_renewal(kluster_reindexed_table((Node *) statement));
 	kluster_complete_call(call, CMDTAG_REINDEX, 0);
 }
 
