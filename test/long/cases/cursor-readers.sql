@@ -272,3 +272,28 @@ commit
 begin; update t set v = -v; select list(); update t set v = v + 10
 fetch all c
 commit
+
+-- case: returned-cursor-misses-commit-after-own-write
+create role clerk; grant clerk to current_user; create table t (id int primary key, v int); insert into t values (1, 1), (2, 2); grant all on t to clerk
+create function v_of(i int) returns int stable language plpgsql as $$ begin return (select v from t where id = i); end $$
+create function list() returns refcursor security definer language plpgsql as $$ declare c refcursor := 'c'; begin open c for select v_of(g) from generate_series(1, 2) g; return c; end $$
+begin; set local role clerk; select list(); update t set v = 10 where id = 1
+B: update t set v = 20 where id = 2
+fetch all c
+commit
+
+-- case: returned-cursor-and-table-with-blank
+create role clerk; grant clerk to current_user; create table "order line" (id int primary key, v int); insert into "order line" values (1, 1), (2, 2); grant all on "order line" to clerk
+create function v_of(i int) returns int stable language plpgsql as $$ begin return (select v from "order line" where id = i); end $$
+create function list() returns refcursor security definer language plpgsql as $$ declare c refcursor := 'c'; begin open c for select v_of(g) from generate_series(1, 2) g; return c; end $$
+begin isolation level repeatable read; set local role clerk; select list(); update "order line" set v = v + 10
+fetch all c
+commit
+
+-- case: returned-cursor-and-write-before-ddl
+create role clerk; grant clerk to current_user; grant all on schema public to clerk; create table t (id int primary key, v int); insert into t values (1, 1), (2, 2); alter table t owner to clerk
+create function v_of(i int) returns int stable language plpgsql as $$ begin return (select v from t where id = i); end $$
+create function list() returns refcursor security definer language plpgsql as $$ declare c refcursor := 'c'; begin open c for select v_of(g) from generate_series(1, 2) g; return c; end $$
+begin; set local role clerk; select list(); update t set v = v + 10; alter table t add x int
+fetch all c
+commit

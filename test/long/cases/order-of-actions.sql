@@ -227,3 +227,10 @@ create table c (id int primary key, a int references p on delete set null, b int
 insert into p values (1), (2); insert into c values (1, 1, 1), (2, 2, 2)
 delete from p
 select * from c order by id
+
+-- case: joint-set-null-meets-generated-key
+create table p (id int primary key)
+create table c (id int primary key, a int references p on delete set null, b int references p on delete cascade, g int generated always as (coalesce(a, 0)) stored unique)
+insert into p values (1), (2); insert into c values (1, 1, 1), (2, 2, 2)
+delete from p
+select * from c order by id

@@ -331,3 +331,11 @@ select lo_create(1)
 select * from pg_identify_object('pg_largeobject'::regclass, 1, 0)
 select * from pg_identify_object_as_address('pg_largeobject'::regclass, 1, 0)
 B: select pg_identify_object(2613, n, 0)::text, pg_describe_object(2613, n, 0) from generate_series(1, 2) n
+
+-- case: refused-change-of-grantor-keeps-no-lock
+create role guest; grant guest to current_user; select lo_create(1); grant select on large object 1 to guest with grant option
+begin; select lo_create(2); set local role guest; savepoint s
+comment on large object 1 is 'mine'
+rollback to s
+B: select lo_put(1, 0, 'b') -- at once
+commit

@@ -349,3 +349,7 @@ K: alter table t set (distribute_by = id, partitions = 2)
 set standard_conforming_strings = off
 reset standard_conforming_strings
 alter table only t add check (v ~ '\d')
+
+-- case: temporary-constant-in-replaced-default
+create table t (id int primary key); create temp table w (a int)
+K: do $$ begin alter table t add n int default cardinality('{w}'::regclass[]), alter n set default 0; assert false; exception when feature_not_supported then end $$
