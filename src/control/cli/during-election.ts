@@ -5,6 +5,9 @@ import { until } from '../../base/core/timing.ts';
 const patienceMs = 60_000;
 const passingKinds: ReadonlySet<string> = new Set(['not_leader', 'manager_unreachable', 'metadata']);
 
+export const isElectionFault = (error: unknown): boolean =>
+  error instanceof KlusterError && passingKinds.has(error.kind);
+
 /** Repeats a request until a leader has executed it. The request must be repeatable. */
 export async function duringElection<T>(signal: AbortSignal, request: () => Promise<T>): Promise<T> {
   const answers: { readonly answer: T }[] = [];
@@ -13,7 +16,7 @@ export async function duringElection<T>(signal: AbortSignal, request: () => Prom
       answers.push({ answer: await request() });
       return true;
     } catch (error) {
-      if (error instanceof KlusterError && passingKinds.has(error.kind)) return errorText(error);
+      if (isElectionFault(error)) return errorText(error);
       throw error;
     }
   });

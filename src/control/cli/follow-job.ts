@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
+import { isDeadlineError } from '../../base/core/abort.ts';
 import type { JobJson, JobRequestJson } from '../../base/core/api/rest-types.ts';
 import { userName, type CliContext } from './context.ts';
-import { duringElection } from './during-election.ts';
+import { duringElection, isElectionFault } from './during-election.ts';
 import { CommandExit, exitCodes } from './exit.ts';
 import type { ManagerApi } from './manager-api.ts';
 import { printJson } from './terminal.ts';
@@ -18,10 +19,11 @@ export async function followJob(
   try {
     job = await watchJob(watched.id, { api, terminal, signal: interrupted, quiet: watched.json });
   } catch (error) {
-    if (!interrupted.aborted) throw error;
+    const isLost = isDeadlineError(error) || isElectionFault(error);
+    if (!interrupted.aborted && !isLost) throw error;
     const id = String(watched.id);
     terminal.stderr.write(`job ${id} continues; follow it with: kluster job watch ${id}\n`);
-    throw new CommandExit(exitCodes.interrupted);
+    throw interrupted.aborted ? new CommandExit(exitCodes.interrupted) : error;
   }
   if (watched.json) printJson(terminal, job);
   if (job.status !== 'done') throw new CommandExit(exitCodes.failed);

@@ -1,6 +1,7 @@
 import type { JobJson, StepJson } from '../../base/core/api/rest-types.ts';
 import { printable } from '../../base/core/printable.ts';
 import { pause } from '../../base/core/timing.ts';
+import { duringElection } from './during-election.ts';
 import type { ManagerApi } from './manager-api.ts';
 import { remark, type Terminal } from './terminal.ts';
 
@@ -57,13 +58,14 @@ export async function watchJob(id: number, options: WatchOptions): Promise<JobJs
   // Needed for steps that copy data for hours, because they create no events.
   const polling = pollSlowly(() => poll(quietPollMs), watched.signal);
   try {
-    for await (const _event of api.watch(id, { signal })) if (!(await poll(pollMs))) break;
+    for await (const _event of api.watch(id, { signal }))
+      if (!(await duringElection(signal, () => poll(pollMs)))) break;
   } finally {
     watched.abort();
     await polling;
   }
   signal.throwIfAborted();
-  const ended = await api.job(id);
+  const ended = await duringElection(signal, () => api.job(id));
   display.end(ended);
   return ended;
 }

@@ -4,6 +4,8 @@ import type { ClusterJson, JobJson } from '../../../src/base/core/api/rest-types
 import type { JsonObject } from '../../../src/base/core/json.ts';
 import { nodesOf } from '../../../src/base/core/nodes-of.ts';
 import { pause } from '../../../src/base/core/timing.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { identityOf, processTree, sendSignal } from '../../../src/base/system/process-identity.ts';
 import { CatalogProbe } from '../../support/catalog/catalog-probe.ts';
 import { storagePath } from '../../support/scratch.ts';
 import { expectTransfers } from '../../support/standby/transfers.ts';
@@ -312,6 +314,36 @@ describe('shards without replicas', () => {
     await strike(0);
     const refusal = () => preview('replace_machine', 0).then(String, String);
     await expect.poll(refusal, patiently).toMatch(/restore a backup.*of its cluster must work first/);
+    await tour.installation.startAgent(host(0));
+    await tour.expectHealthy();
+  });
+
+  test('get the row locks of a lost compute node back, and its alarm outlasts the leader', async (tour) => {
+    const comp = one((await tour.cluster()).comps.find(({ hostaddr }) => hostaddr === host(0)));
+    await tour.sql('CREATE TABLE held AS SELECT 0 AS n');
+    const alarms = async () =>
+      (await tour.client.alarms({ lasting: true })).alarms.filter(({ type }) => type === 'machine_offline');
+    await withPostgres(loginAt(comp), AbortSignal.timeout(timeout), async (holder) => {
+      await holder.query('BEGIN; UPDATE public.held SET n = 10');
+      await tour.installation.killAgent(host(0));
+      // As after a power cut, its connections stay open.
+      const processes = processTree(one(identityOf(one(comp.pid))));
+      for (const frozen of processes) sendSignal(frozen, 'SIGSTOP');
+      try {
+        await sqlAt(one(tour.writable[0]), "SET lock_timeout = '100s'", 'UPDATE public.held SET n = n + 1');
+      } finally {
+        for (const frozen of processes) sendSignal(frozen, 'SIGCONT');
+      }
+      await expect(holder.query('COMMIT')).rejects.toThrow();
+    });
+    expect(await tour.sql('TABLE held')).toEqual([{ n: 1 }]);
+    await expect.poll(alarms, patiently).toHaveLength(1);
+    const before = await alarms();
+    await tour.installation.stopManager();
+    await tour.installation.startManager();
+    // Longer than the first check of alarms.
+    await pause(15_000);
+    expect(await alarms()).toEqual(before);
     await tour.installation.startAgent(host(0));
     await tour.expectHealthy();
   });

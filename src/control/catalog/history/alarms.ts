@@ -73,9 +73,10 @@ export class Alarms {
   /**
    * Opens an alarm for each new problem, and closes the alarms of problems that have ended. An alarm that a
    * user has handled is not opened again while its problem lasts.
+   * @param suspected open no alarm yet, but keep one that a former leader has opened
    */
-  async keep(sql: Sql, problems: readonly Problem[]): Promise<void> {
-    const keys = JSON.stringify(problems.map(({ key }) => key));
+  async keep(sql: Sql, problems: readonly Problem[], suspected: readonly Problem[] = []): Promise<void> {
+    const keys = JSON.stringify([...problems, ...suspected].map(({ key }) => key));
     const gone = 'open_problem IS NOT NULL AND NOT JSON_CONTAINS(?, JSON_QUOTE(open_problem))';
     await sql.execute(`${tellTargets} WHERE ${gone} AND status = 'unhandled'`, ['closed', keys]);
     await sql.execute(

@@ -1,3 +1,4 @@
+import { disconnectComputeNode } from '../../../base/engines/mysql/session/clients.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { Decision } from '../../catalog/logs/commit-log.ts';
 import type { NodeAccess } from '../../catalog/node-access.ts';
@@ -95,7 +96,7 @@ export async function eachShardsBranches<T>(
 }
 
 /**
- * Ends all prepared branches of a deleted compute node.
+ * Ends all sessions and prepared branches of a deleted compute node.
  * @returns the number of branches
  * @throws KlusterError engine_sql when a primary does not answer, or has such a branch and is read-only
  */
@@ -108,6 +109,7 @@ export async function endBranchesOf(
     catalog,
     comp.clusterId,
     async ({ session, place, names }) => {
+      await disconnectComputeNode(session, comp.id);
       let count = 0;
       for (const name of names) {
         const transaction = parseBranchName(name);

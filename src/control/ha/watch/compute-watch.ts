@@ -10,6 +10,7 @@ import { alteredSettings } from '../../../base/engines/postgres/settings.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
 import { EngineSqlError } from '../../../base/engines/sql-error.ts';
 import { isStaleEpoch } from '../../jobs/environment.ts';
+import { endLostSessions, lostAfterMs } from '../act/end-lost-sessions.ts';
 import { AddressBook } from './address-book.ts';
 import type { NextCheck } from './check-queue.ts';
 import { checkComputeNode } from '../act/check-compute-node.ts';
@@ -48,6 +49,8 @@ interface Watched {
   failures: number;
   /** Failed checks in a row that were the compute node's own fault. */
   faults: number;
+  /** While it does not answer: when its sessions on the shards are to be ended, by the monotonic clock. Infinity: they were. */
+  lostAt?: number | undefined;
   /** What this leader has written to the catalog, as JSON. */
   variables?: string;
 }
@@ -193,6 +196,7 @@ export class ComputeWatch {
     if (watched.faults >= faultsUntilInactive)
       logger.info({ comp: comp.name, cluster: comp.clusterId }, 'compute node is active again');
     watched.faults = 0;
+    watched.lostAt = undefined;
     return spread(comp.status === 'active' ? proofIntervalMs(this.#comps.size) : doubtIntervalMs);
   }
 
@@ -216,6 +220,18 @@ export class ComputeWatch {
       this.#options.logger.warn(where, `the compute node does not work: ${errorText(error)}`);
     }
     if (isFault(error) && watched.faults >= faultsUntilInactive) await this.#setInactive(comp, signal);
+    const isSilent = error instanceof EngineSqlError && error.connectionLost;
+    watched.lostAt = isSilent ? (watched.lostAt ?? performance.now() + lostAfterMs) : undefined;
+    if (
+      performance.now() >= (watched.lostAt ?? Infinity) &&
+      (await endLostSessions(this.#options.catalog, comp, signal))
+    ) {
+      this.#options.logger.warn(
+        { comp: comp.name, cluster: comp.clusterId },
+        'the transactions of a lost compute node are rolled back',
+      );
+      watched.lostAt = Infinity;
+    }
     return { inMs: doubledDelayMs(retryDelays, Math.max(watched.faults, 1)) };
   }
 

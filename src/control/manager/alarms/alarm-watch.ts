@@ -68,19 +68,20 @@ export function startAlarms(
       }),
       bounded,
     );
+    const suspected = [
+      ...withoutExcused([...problemsOf(topology), ...problemsOfManagement(managers)], topology),
+      ...ofFeatures.flatMap((found) => found.suspected ?? []),
+      ...blocked.map((shard) => problemOfBlockedShard(shard)),
+    ];
     const problems = [
-      ...lasting.after([
-        ...withoutExcused([...problemsOf(topology), ...problemsOfManagement(managers)], topology),
-        ...ofFeatures.flatMap(({ suspected = [] }) => suspected),
-        ...blocked.map((shard) => problemOfBlockedShard(shard)),
-      ]),
+      ...lasting.after(suspected),
       ...definitions.flatMap((state) => problemsOfDefinitions(state)),
       ...failed.map((job) => problemOfJob(job)),
       ...ofFeatures.flatMap(({ certain = [] }) => certain),
     ];
-    const keys = JSON.stringify(problems.map(({ key }) => key));
+    const keys = JSON.stringify([problems, suspected].map((some) => some.map(({ key }) => key)));
     if (keys === stored) return;
-    await catalog.database.write((sql) => catalog.alarms.keep(sql, problems), bounded);
+    await catalog.database.write((sql) => catalog.alarms.keep(sql, problems, suspected), bounded);
     stored = keys;
   };
   const work = (signal: AbortSignal): Promise<void> => withDeadline(deadlineMs, signal, check);

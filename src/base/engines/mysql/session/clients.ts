@@ -72,6 +72,28 @@ export async function disconnectOlder(session: SqlSession, users: readonly strin
   }
 }
 
+/**
+ * Disconnects the sessions of a compute node, which show it by a user lock (`kluster_session_mark` in the extension).
+ * @returns false, and leaves them all, if one has begun or ended a statement within `quietSeconds`
+ */
+export async function disconnectComputeNode(
+  session: SqlSession,
+  compId: number,
+  quietSeconds = 0,
+): Promise<boolean> {
+  const all = await session.query('SHOW PROCESSLIST');
+  const marked = await session.rows(
+    `SELECT id FROM JSON_TABLE(?, '$[*]' COLUMNS (id bigint PATH '$')) AS listed WHERE IS_USED_LOCK(CONCAT(?, id)) = id`,
+    [JSON.stringify(all.map((row) => numberOf(row, 'Id'))), `kluster node ${String(compId)} session `],
+  );
+  const ids = new Set(marked.map((row) => numberOf(row, 'id')));
+  const own = all.filter((row) => ids.has(numberOf(row, 'Id')));
+  if (own.some((row) => numberOf(row, 'Time') < quietSeconds)) return false;
+  for (const row of own)
+    if (textOrNull(row, 'State') !== waitsForAcknowledgement) await disconnect(session, numberOf(row, 'Id'));
+  return true;
+}
+
 /** Ends the threads that send binary logs to these IP addresses. @returns their number */
 export async function disconnectReaders(session: SqlSession, addresses: readonly string[]): Promise<number> {
   const readers = (await session.query('SHOW PROCESSLIST')).filter(
