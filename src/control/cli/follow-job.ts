@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { isDeadlineError } from '../../base/core/abort.ts';
 import type { JobJson, JobRequestJson } from '../../base/core/api/rest-types.ts';
+import { KlusterError } from '../../base/core/errors/kluster-error.ts';
 import { userName, type CliContext } from './context.ts';
 import { duringElection, isElectionFault } from './during-election.ts';
 import { CommandExit, exitCodes } from './exit.ts';
@@ -19,7 +19,8 @@ export async function followJob(
   try {
     job = await watchJob(watched.id, { api, terminal, signal: interrupted, quiet: watched.json });
   } catch (error) {
-    const isLost = isDeadlineError(error) || isElectionFault(error);
+    const isLost =
+      isElectionFault(error) || (error instanceof KlusterError && error.kind === 'step_deadline');
     if (!interrupted.aborted && !isLost) throw error;
     const id = String(watched.id);
     terminal.stderr.write(`job ${id} continues; follow it with: kluster job watch ${id}\n`);

@@ -282,8 +282,8 @@ export class MetadataDatabase {
   }
 
   /**
-   * Runs work on a separate connection, without a transaction and without an epoch. Only for work before
-   * there is an epoch, such as creating the schema. Statements may take a minute.
+   * Runs work on a separate connection, without a transaction and without an epoch. Only for work that
+   * needs no epoch, such as creating the schema or ending sessions. Statements may take a minute.
    */
   administer<T>(run: (session: SqlSession) => Promise<T>, signal: AbortSignal = never()): Promise<T> {
     const address = { ...this.address, statementTimeoutMs: definitionTimeoutMs };

@@ -57,12 +57,6 @@ const parseNode = (row: SqlRow): ComputeNode => ({
 
 /** The PostgreSQL servers of clusters: comp_nodes, with the instance of each node. */
 export class ComputeNodes {
-  /** Whether the node itself has renewed its row of the members within this time. */
-  async wasSeen(sql: Sql, id: ComputeNodeId, seconds: number): Promise<boolean> {
-    const text = 'SELECT 1 FROM kluster_all_members WHERE comp_id = ? AND seen > NOW(3) - INTERVAL ? SECOND';
-    return (await sql.rows(text, [id, seconds], () => true)).length > 0;
-  }
-
   /** The role of the applications of each cluster. */
   async applicationUsers(sql: Sql): Promise<ReadonlyMap<number, string>> {
     const select = 'SELECT db_cluster_id, MIN(user_name) AS name FROM comp_nodes GROUP BY db_cluster_id';

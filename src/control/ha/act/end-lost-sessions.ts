@@ -21,8 +21,10 @@ export async function endLostSessions(
   { id, clusterId }: Pick<ComputeNode, 'id' | 'clusterId'>,
   signal: AbortSignal,
 ): Promise<boolean> {
-  if (await catalog.database.peek((sql) => catalog.computeNodes.wasSeen(sql, id, lostAfterMs / 1000), signal))
-    return false;
+  const end = (session: SqlSession): Promise<boolean> =>
+    disconnectComputeNode(session, id, lostAfterMs / 1000);
+  // First, because a node that lives reads there every few seconds.
+  if (!(await catalog.database.administer(end, signal))) return false;
   const access = await catalog.nodeAccess(clusterId, signal);
   const primaries = (await catalog.readStorageNodes({ clusterId }, signal)).filter(
     ({ memberState }) => memberState === 'source',
@@ -30,7 +32,6 @@ export async function endLostSessions(
   let isDone = true;
   await eachAtOnce(primaries, shardsAtOnce, async (primary) => {
     try {
-      const end = (session: SqlSession) => disconnectComputeNode(session, id, lostAfterMs / 1000);
       if (!(await access.mysql(primary, signal, end, limits))) isDone = false;
     } catch (error) {
       if (!(error instanceof EngineSqlError)) throw error;

@@ -108,10 +108,10 @@ export async function endBranchesOf(
   const ended = await eachShardsBranches(
     catalog,
     comp.clusterId,
-    async ({ session, place, names }) => {
+    async ({ session, place }) => {
       await disconnectComputeNode(session, comp.id);
       let count = 0;
-      for (const name of names) {
+      for (const name of await preparedBranches(session)) {
         const transaction = parseBranchName(name);
         if (transaction?.compId !== comp.id) continue;
         await endLeftBranch(catalog, { session, place, name, transaction }, signal);

@@ -74,7 +74,7 @@ export async function disconnectOlder(session: SqlSession, users: readonly strin
 
 /**
  * Disconnects the sessions of a compute node, which show it by a user lock (`kluster_session_mark` in the extension).
- * @returns false, and leaves them all, if one has begun or ended a statement within `quietSeconds`
+ * @returns false, and leaves them all, if one has begun or ended a statement within `quietSeconds`, or is committing
  */
 export async function disconnectComputeNode(
   session: SqlSession,
@@ -88,9 +88,13 @@ export async function disconnectComputeNode(
   );
   const ids = new Set(marked.map((row) => numberOf(row, 'id')));
   const own = all.filter((row) => ids.has(numberOf(row, 'Id')));
-  if (own.some((row) => numberOf(row, 'Time') < quietSeconds)) return false;
-  for (const row of own)
-    if (textOrNull(row, 'State') !== waitsForAcknowledgement) await disconnect(session, numberOf(row, 'Id'));
+  if (
+    own.some(
+      (row) => numberOf(row, 'Time') < quietSeconds || textOrNull(row, 'State') === waitsForAcknowledgement,
+    )
+  )
+    return false;
+  for (const row of own) await disconnect(session, numberOf(row, 'Id'));
   return true;
 }
 
