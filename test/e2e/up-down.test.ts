@@ -81,6 +81,9 @@ async function connectXpanel(directory: string): Promise<void> {
     expect(workers).toEqual([{ master: 1, worker_param: '{}' }]);
     await session.query('create table if not exists shard_max_dalay (id int primary key)');
     await expect(session.query('delete from shards')).rejects.toThrow('denied');
+    expect((await session.query("select hostaddr from server_nodes where node_stats = 'dead'"))[0]).toEqual(
+      [],
+    );
     const [users] = await session.query(`select count(u.id) as count, u.id, cluster_creata_priv as may
         from kunlun_dba_tools_db.kunlun_user u join kunlun_dba_tools_db.kunlun_role_assign on user_id = u.id
         join kunlun_dba_tools_db.kunlun_role_privilege r on r.id = role_id where password = 'super_dba'`);

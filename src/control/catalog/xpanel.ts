@@ -78,6 +78,10 @@ export async function defineXpanelMetadata(session: SqlSession): Promise<void> {
     const name = `${quoteIdentifier(metadataDatabaseName)}.${quoteIdentifier(table)}`;
     await session.query(`GRANT CREATE, SELECT, INSERT, UPDATE, DELETE ON ${name} TO ${xpanelRole}`);
   }
+  // XPanel raises an alarm for each dead row, also for this one, which is no machine.
+  await session.query(
+    `UPDATE ${quoteIdentifier(metadataDatabaseName)}.server_nodes SET node_stats = DEFAULT WHERE hostaddr = 'pseudo_server_useless'`,
+  );
   await session.query(`GRANT kluster_monitor, ${xpanelRole} TO pgx`);
   await session.query('SET DEFAULT ROLE ALL TO pgx');
 }

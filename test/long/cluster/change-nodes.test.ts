@@ -164,7 +164,7 @@ describe('rebuild_node', { timeout: testMs }, () => {
     const job = await installation.done('rebuild_node', {
       cluster_id: '1',
       shard_id: '1',
-      rb_nodes: [{ ...address(broken), need_backup: '1', hdfs_host: 'old' }],
+      rb_nodes: [{ ...address(broken), need_backup: '1', hdfs_host: 'null:null' }],
       allow_pull_from_master: '0',
     });
     const entry = entryOf(job, broken);

@@ -19,7 +19,9 @@ const code = 70_039;
 function storagesNamed(all: readonly ShownStorage[], text: string | undefined): readonly ShownStorage[] {
   if (text === undefined) return all.slice(0, 1);
   const named = all.filter(({ name }) => name === text);
-  return named.length > 0 ? named : all.filter(({ hostaddr, port }) => `${hostaddr}:${port}` === text);
+  // XPanel's form for a directory, which has no address.
+  const address = text === 'null:null' ? ':' : text;
+  return named.length > 0 ? named : all.filter(({ hostaddr, port }) => `${hostaddr}:${port}` === address);
 }
 
 /** Errors in `need_backup` and `hdfs_host`. */
