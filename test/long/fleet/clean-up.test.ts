@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { GtidSet } from '../../../src/base/core/gtid-set.ts';
 import { pause } from '../../../src/base/core/timing.ts';
 import { binaryLogs } from '../../../src/base/engines/mysql/replication/binary-logs.ts';
@@ -20,6 +20,7 @@ import { eventually } from '../../support/catalog/catalog-probe.ts';
 import { management, startSmallCluster, type SmallCluster } from '../../support/clusters/small-cluster.ts';
 import { computeNodeId, instanceId } from '../../../src/base/core/ids.ts';
 import { StandbyCommit } from '../../../src/features/standby/engines/mysql/follow/standby-commit.ts';
+import { startMetadataServer } from '../../support/metadata-server.ts';
 
 const place = { hostaddr: '127.0.0.1', agentPort: 25_632, storagePort: 25_635, computePort: 25_691 };
 const signal = new AbortController().signal;
@@ -118,15 +119,20 @@ describe('binary logs', () => {
   });
 
   it('stay for a replica that lags, but not for one that waits for a copy', async () => {
-    // The metadata server has none of the shard's transactions either.
-    await change(
-      `CREATE USER ${management.user} IDENTIFIED BY '${management.password}'`,
-      `GRANT ALL ON *.* TO ${management.user}`,
+    const empty = await startMetadataServer({ hasLogs: true });
+    onTestFinished(() => empty.stop());
+    await (
+      await empty.emptyDatabase()
+    ).administer(
+      all(
+        `CREATE USER ${management.user} IDENTIFIED BY '${management.password}'`,
+        `GRANT ALL ON *.* TO ${management.user}`,
+      ),
     );
     const [node = expect.fail('no node')] = await catalog.readStorageNodes({});
     const replica = {
       ...node,
-      ...cluster.metadata,
+      port: empty.port,
       instanceId: instanceId('empty'),
       memoryMb: 256,
       monitor: management,

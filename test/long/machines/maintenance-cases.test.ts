@@ -339,7 +339,7 @@ describe('shards without replicas', () => {
     expect(await tour.sql('TABLE held')).toEqual([{ n: 1 }]);
     await expect.poll(alarms, patiently).toHaveLength(1);
     const before = await alarms();
-    await tour.installation.stopManager();
+    await tour.installation.killManager();
     await tour.installation.startManager();
     // Longer than the first check of alarms.
     await pause(15_000);
