@@ -380,7 +380,19 @@ describe('a machine without a manager', () => {
     expect(installationSecret).toBeUndefined();
     await withAgent(home, [], async () => {
       const { dataDirectory } = installation.machine(invited);
-      await installation.done('create_machine', machineParas({ hostaddr: invited, datadir: dataDirectory }));
+      const paras = machineParas({ hostaddr: invited, datadir: dataDirectory });
+      const job = await installation.submit('create_machine', paras);
+      // A request that does not wait for this job is refused only for the other machine.
+      const lists = { storage_iplists: [invited], computer_iplists: [silent] };
+      const reply = await emit('create_cluster', {
+        ha_mode: 'no_rep',
+        shards: 1,
+        nodes: 1,
+        comps: 1,
+        ...lists,
+      });
+      expect(new Set(JSON.stringify(reply).match(/\w+_iplists/g))).toEqual(new Set(['computer_iplists']));
+      expect((await installation.ended(job)).status).toBe('done');
     });
 
     await copyFile(installation.home.secretFile, home.secretFile);

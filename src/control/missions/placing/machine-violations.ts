@@ -1,5 +1,7 @@
 import type { Violation } from '../../../base/core/errors/kluster-error.ts';
 import type { MachineType } from '../../../base/core/model.ts';
+import { pause } from '../../../base/core/timing.ts';
+import { unfinishedRequests } from '../../catalog/jobs.ts';
 import type { Services } from '../../jobs/services.ts';
 import { parasViolation } from '../../../base/core/parameters/violation.ts';
 
@@ -12,11 +14,30 @@ export interface AddressList {
   readonly code: number;
 }
 
+/** In ms; less than clients wait for a reply. */
+const registrationMs = 10_000;
+const pollMs = 100;
+
+/** Installers send `create_machine` and the job that needs the machine without waiting in between. */
+async function awaitRegistrations(
+  catalog: Services['catalog'],
+  lists: readonly AddressList[],
+): Promise<void> {
+  const named = new Set<unknown>(lists.flatMap(({ addresses = [] }) => addresses));
+  const deadline = performance.now() + registrationMs;
+  while (named.size > 0 && performance.now() < deadline) {
+    const jobs = await catalog.database.read((sql) => unfinishedRequests(sql, 'create_machine'));
+    if (!jobs.some(({ paras }) => named.has(paras['hostaddr']))) return;
+    await pause(pollMs);
+  }
+}
+
 /** Checks that every given address is a running machine of the right type. */
 export async function machineViolations(
   { catalog }: Services,
   lists: readonly AddressList[],
 ): Promise<readonly Violation[]> {
+  await awaitRegistrations(catalog, lists);
   const machines = await catalog.database.read((sql) => catalog.machines.list(sql));
   return lists.flatMap(({ machineType, field, addresses = [], code }) =>
     addresses.flatMap((address, index): readonly Violation[] => {
