@@ -178,7 +178,6 @@ test('the sites switch without a loss', async () => {
   await expectData(standby, writers.acknowledged);
   await expectConstraints(standby);
   await vi.waitFor(() => expectData(first, writers.acknowledged), patiently);
-  console.log(`${writers.acknowledged.length} transfers`);
 });
 
 test('the earlier backup restores the times before and after the update', async () => {
