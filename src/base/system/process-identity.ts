@@ -146,7 +146,8 @@ function workingDirectory(pid: number): string | null {
   try {
     return readlinkSync(`/proc/${String(pid)}/cwd`);
   } catch (error) {
-    if (hasCode(error, ...gone)) return null;
+    // The kernel hides it for protected processes, also from their own user.
+    if (hasCode(error, ...gone, 'EACCES')) return null;
     throw error;
   }
 }
