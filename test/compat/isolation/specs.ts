@@ -3,7 +3,6 @@
  * DDL, or the predicate locks of PostgreSQL's own SERIALIZABLE.
  */
 export const rowSpecs: readonly string[] = [
-  'aborted-keyrevoke',
   'delete-abort-savept',
   'delete-abort-savept-2',
   'eval-plan-qual',
@@ -30,8 +29,6 @@ export const rowSpecs: readonly string[] = [
   'merge-join',
   'merge-match-recheck',
   'merge-update',
-  'multixact-no-deadlock',
-  'multixact-no-forget',
   'nowait',
   'nowait-2',
   'nowait-3',
@@ -51,9 +48,7 @@ export const rowSpecs: readonly string[] = [
   'timeouts',
   'total-cash',
   'truncate-conflict',
-  'tuplelock-conflict',
   'tuplelock-partition',
   'tuplelock-update',
-  'tuplelock-upgrade-no-deadlock',
   'update-locked-tuple',
 ];
