@@ -93,10 +93,10 @@ test(
 
       await installation.done('delete_cluster', cluster);
       await expire([]);
-      for (const path of [near, far])
-        expect(
-          (await readdir(path, { recursive: true })).filter((name) => name.includes('cluster_')),
-        ).toEqual([]);
+      const left = async (path: string) =>
+        (await readdir(path, { recursive: true })).filter((name) => name.includes('cluster_'));
+      expect(await left(far)).toEqual([]);
+      expect(await left(near)).toContainEqual(expect.stringContaining('tables'));
     });
   },
 );

@@ -1,4 +1,3 @@
-import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { isSamePlace } from '../../../base/vault/address.ts';
 import type { BackupStorage } from '../../../control/catalog/backups/backup-storages.ts';
 import type { Backup } from '../../../control/catalog/backups/backups.ts';
@@ -85,27 +84,21 @@ async function removeFiles(
           .filter(({ storage }) => names.has(storage))
           .flatMap(({ images }) => images.map(folderOfImage)),
       );
-    const hasOld = old.some(({ storage }) => storage === name);
-    if (!hasOld && kept.length > 0) continue;
+    // Another storage may hold a copy that an operator has made.
+    if (!old.some(({ storage }) => storage === name)) continue;
     const needed = foldersOf(kept);
     // The first folder of the metadata is shared with other clusters.
     const series = [...foldersOf(old)].filter(
       (folder) => folder.startsWith(`${own}/`) && !needed.has(folder),
     );
     const folders = [
-      // Copies of tables and old data of nodes can be in any storage. They stay until the last backup goes.
+      // Copies of tables and old data of nodes stay until the last backup goes.
       ...(kept.length === 0 ? [own] : series),
       ...(needed.size === 0 ? [descriptionFolder(services, clusterName)] : []),
     ];
     const sealedAddress = metadata.operations.seal('vault-address', JSON.stringify(address));
     const order = { name: 'remove-backups', kind: 'remove-backups', request: { sealedAddress, folders } };
-    await runOnce(metadata.operations, order, signal).catch((error: unknown) => {
-      if (hasOld || signal.aborted || !(error instanceof KlusterError)) throw error;
-      services.logger.warn(
-        { storage: name, folder: own, reason: errorText(error) },
-        'files of a deleted cluster may be left',
-      );
-    });
+    await runOnce(metadata.operations, order, signal);
   }
 }
 
