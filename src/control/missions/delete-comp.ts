@@ -10,6 +10,7 @@ import { endBranchesOf } from '../ha/watch/branches.ts';
 import { defineMission, type JobView } from '../jobs/mission.ts';
 import { pointOfNoReturn, serial, type Group, type Step } from '../jobs/plan.ts';
 import type { Services } from '../jobs/services.ts';
+import { agentReports } from '../queries/agent-reports.ts';
 import { jobPart } from './attachment-parts.ts';
 import { admitChange, requireWholeCluster, type ShapeRules } from './clusters/admit-change.ts';
 import type { Context } from './clusters/orders.ts';
@@ -155,7 +156,9 @@ function drain({ clusterId: cluster, comp, place }: Deletion): Step<Services> {
       const { database, computeNodes } = services.catalog;
       const id = computeNodeId(comp.id);
       const node = await database.read((sql) => computeNodes.find(sql, id), signal);
-      if (node === undefined || services.liveness.isSilent(place.hostaddr)) return null;
+      // Missed heartbeats do not decide this: the agent may be busy, or have just returned.
+      const reports = await agentReports(services, [place], signal);
+      if (node === undefined || reports.get(place.hostaddr) === undefined) return null;
       try {
         await drainAndStop(context, { ...place, nodeId: id, clusterId: clusterId(cluster) }, async () => {
           if (isInUse(node))

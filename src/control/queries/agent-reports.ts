@@ -3,7 +3,7 @@ import { KlusterError } from '../../base/core/errors/kluster-error.ts';
 import type { InstanceId } from '../../base/core/ids.ts';
 import type { AgentPlace } from '../../base/core/model.ts';
 import type { AgentClient } from '../../base/client/agent.ts';
-import type { Services } from '../jobs/services.ts';
+import { isAway, type Services } from '../jobs/services.ts';
 
 /** The instances on a host as its agent reports them; undefined if the agent does not answer. */
 export type HostInstances = ReadonlyMap<InstanceId, InstanceView> | undefined;
@@ -36,7 +36,7 @@ export async function agentReports(
     hostaddr,
     await reportOf(
       agents.of(machine),
-      liveness.isSilent(hostaddr) ? offlineDeadlineMs : reportDeadlineMs,
+      isAway(liveness, machine) ? offlineDeadlineMs : reportDeadlineMs,
       signal,
     ),
   ]);

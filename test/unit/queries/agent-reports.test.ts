@@ -27,11 +27,12 @@ async function slowAgent(): Promise<AgentPlace> {
 it('a new leader waits for machines that it has not heard yet, but not for those that are offline', async () => {
   const machine = await slowAgent();
   const agents = new AgentClients({ secret: 'the secret of a test', epoch: () => 1 });
-  const reported = async (isSilent: boolean): Promise<boolean> => {
-    const liveness = { isOnline: () => false, isSilent: () => isSilent, instance: () => null };
+  const reported = async (isSilent: boolean, isOnline = false): Promise<boolean> => {
+    const liveness = { isOnline: () => isOnline, isSilent: () => isSilent, instance: () => null };
     const reports = await agentReports({ agents, liveness }, [machine], new AbortController().signal);
     return reports.get(machine.hostaddr) !== undefined;
   };
   expect(await reported(false)).toBe(true);
   expect(await reported(true)).toBe(false);
+  expect(await reported(true, true), 'a heartbeat is only late').toBe(true);
 });

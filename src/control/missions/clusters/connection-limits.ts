@@ -6,6 +6,7 @@ import { colonAddress, type StorageNode } from '../../../base/core/model.ts';
 import { mysqlSizes } from '../../../base/engines/mysql/profile.ts';
 import { raiseConnections } from '../../../base/engines/mysql/variables/sizes.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
+import { isAway } from '../../jobs/services.ts';
 import { defaultClients, nodeSizing, type NodeSizing } from '../placing/sizing.ts';
 import type { Context } from './orders.ts';
 import { findWholeCluster } from './whole-cluster.ts';
@@ -57,7 +58,7 @@ async function raiseAtAgent(
   node: StorageNode,
   { profile, storage: { maxConnections } }: NodeSizing,
 ): Promise<void> {
-  if (maxConnections === undefined || services.liveness.isSilent(node.hostaddr)) return;
+  if (maxConnections === undefined || isAway(services.liveness, node)) return;
   const agent = services.agents.of(node);
   const { size } = await agent.instance(node.instanceId, { signal });
   if (size === undefined || mysqlSizes({ profile, ...size }).max_connections >= maxConnections) return;

@@ -15,6 +15,7 @@ import { serverVersion } from '../../../base/engines/mysql/server-version.ts';
 import { engineOfMachine, serverSettings } from '../../../base/engines/server-settings.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
 import { isPlainSetting } from '../../../base/core/parameters/secrecy.ts';
+import { isAway } from '../../jobs/services.ts';
 import type { Context } from '../clusters/orders.ts';
 import type { WholeCluster } from '../clusters/whole-cluster.ts';
 import { nodeSizing } from '../placing/sizing.ts';
@@ -69,7 +70,7 @@ export async function readVariables(
     what: string,
     group: readonly (HostPort & { readonly status: NodeStatus })[],
   ) => {
-    const running = group.filter((node) => isInUse(node) && !liveness.isSilent(node.hostaddr));
+    const running = group.filter((node) => isInUse(node) && !isAway(liveness, node));
     const active = running.filter(({ status }) => status === 'active');
     let reason = '';
     const answers = await Promise.all(

@@ -149,7 +149,7 @@ async function keptChanges(
   address: string,
 ): Promise<readonly string[]> {
   const { catalog, liveness } = services;
-  if (liveness.isSilent(address)) return [];
+  if (isAway(liveness, { hostaddr: address })) return [];
   const { storage } = serversOn(fleet, address);
   const pairs = await catalog.database.read((sql) => readPairs(catalog, sql), signal);
   return pairs
