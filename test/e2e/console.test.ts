@@ -50,7 +50,7 @@ async function killUntilShown(page: Page, { cluster_id: id, ...map }: ClusterMap
       shard.replicas.map((node) => node.id),
     );
     await probe.withoutPromotion(replicas, async () => {
-      process.kill(primaryOf(map).pid ?? 0, 'SIGKILL');
+      process.kill(primaryOf(map).pid ?? expect.fail('no process'), 'SIGKILL');
       await awaitHealth(page, 'does not work');
     });
   } finally {

@@ -53,7 +53,7 @@ test('an engine without data is created, supervised, restarted and removed like 
   expect(made).toMatchObject({ engine: 'relay', state: 'running', warnings: [] });
   expect(await answerThrough()).toBe('hello');
 
-  process.kill(made.pid ?? 0, 'SIGKILL');
+  process.kill(made.pid ?? expect.fail('no process'), 'SIGKILL');
   await eventually('the relay runs again', async () => {
     const { state, restarts } = await client.instance(id);
     return (state === 'running' && restarts === 1) || undefined;

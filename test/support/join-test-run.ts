@@ -1,10 +1,13 @@
 import { chmodSync, mkdirSync } from 'node:fs';
+import fc from 'fast-check';
 import { afterAll } from 'vitest';
 import { cleanUpAfterFile } from './run/after-file.ts';
 import { currentTestRun, markerVariable } from './run/test-run.ts';
 
 // Registered before the hooks of every test file, so it runs after them.
 afterAll(cleanUpAfterFile);
+
+fc.configureGlobal({ seed: Number(process.env['KLUSTER_TEST_SEED'] ?? '1') });
 
 /** Setup file of every worker. All processes and temporary files of the tests are assigned to this run. */
 const run = currentTestRun();

@@ -64,3 +64,18 @@ export async function shardWork(
     statements: added('statements') - (await switchesOfKeys(session, shards)),
   };
 }
+
+/**
+ * For an action that changes nothing. Timers add work to single executions: the planner asks for a table's size once a minute,
+ * and after a pause of a second, snapshots are taken again or a connection is closed. So work beyond `expected` is measured
+ * once more. Work that the plan causes is there both times.
+ */
+export async function steadyWork(
+  expected: ShardWork,
+  ...measured: Parameters<typeof shardWork>
+): Promise<ShardWork> {
+  const work = await shardWork(...measured);
+  return work.rowsRead <= expected.rowsRead && work.statements <= expected.statements
+    ? work
+    : shardWork(...measured);
+}

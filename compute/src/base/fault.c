@@ -9,6 +9,7 @@
 #include "miscadmin.h"
 
 #include "base/assertion.h"
+#include "base/clock.h"
 #include "base/fault.h"
 
 #define PAUSE_MICROSECONDS 4000000L
@@ -28,6 +29,8 @@ kluster_fault(const char *place)
 	else if (strcmp(kluster_fault_point + length, ":pause") == 0)
 	{
 		elog(LOG, "paused at %s", place);
-		pg_usleep(PAUSE_MICROSECONDS);
+		/* Each signal ends a sleep, such as that of a resting connection (rest.c). */
+		for (int64 until = kluster_clock() + PAUSE_MICROSECONDS; kluster_clock() < until;)
+			pg_usleep(10 * KLUSTER_MILLISECOND);
 	}
 }

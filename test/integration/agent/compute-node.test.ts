@@ -61,7 +61,7 @@ test('a killed postmaster is restarted with its data', async () => {
   const session = await postgresSession(at, accountFor('management'));
   await session.query('CREATE TABLE kept AS SELECT 42 AS answer');
   const before = await client.instance(id);
-  process.kill(before.pid ?? 0, 'SIGKILL');
+  process.kill(before.pid ?? expect.fail('no process'), 'SIGKILL');
   await eventually('running again', async () => {
     const view = await client.instance(id);
     return view.state === 'running' && view.pid !== before.pid ? view : undefined;

@@ -55,7 +55,7 @@ async function attempt(user: EngineUser, file: string, args: readonly string[]):
 
 async function killed(id: InstanceId): Promise<void> {
   const { pid } = await client.instance(id);
-  process.kill(pid ?? 0, 'SIGKILL');
+  process.kill(pid ?? expect.fail('no process'), 'SIGKILL');
   await eventually(
     `${id} running again`,
     async () => {
@@ -143,7 +143,7 @@ describe.runIf(process.getuid?.() === 0)('an attacker who controls an engine', (
     await session.end();
     const { pid } = await client.instance(compute);
     await agent.close();
-    process.kill(pid ?? 0, 'SIGINT');
+    process.kill(pid ?? expect.fail('no process'), 'SIGINT');
     await eventually('its end', () => (identityOf(pid ?? 0) === null ? true : undefined));
     const { datadir } = computeSpec();
     const home = join(datadir, compute);

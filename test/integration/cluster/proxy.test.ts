@@ -131,7 +131,7 @@ it('writes go on after the primary was killed, and none is lost', async () => {
   };
   for (let count = 0; count < 5; count += 1) await write();
   const before = primaryOf(await cluster());
-  process.kill(before?.pid ?? 0, 'SIGKILL');
+  process.kill(before?.pid ?? expect.fail('no process'), 'SIGKILL');
   for (const until = performance.now() + 120_000; acknowledged.length < 12; await sleep(20)) {
     if (performance.now() > until) throw new Error('no write succeeds after the failover');
     await write().catch(() => undefined);

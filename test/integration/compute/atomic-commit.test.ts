@@ -169,10 +169,12 @@ describe('a commit over two shards', { timeout: testMs }, () => {
     const [comp] = (await bank.cluster()).comps;
     if (comp === undefined) throw new Error('no compute node');
     const session = await commitAt('after_decision:pause', 11, 'node died');
+    const messages: unknown[] = [];
+    session.on('notice', ({ message }) => messages.push(message));
+    await session.query('SET client_min_messages = log');
     const committing = session.query('COMMIT').catch(() => undefined);
-    await expect.poll(() => bank.prepared(), { timeout: 4000, interval: 50 }).toBe(2);
-    // Enough time for both branches to be prepared before the decision is written.
-    await sleep(1000);
+    await expect.poll(() => messages).toContain('paused at after_decision');
+    expect(await bank.prepared()).toBe(2);
     await bank.kill(comp);
     await committing;
     expect(await bank.expectConsistent(accounts)).toContain('node died');

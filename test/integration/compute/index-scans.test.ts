@@ -2,7 +2,7 @@ import { DatabaseError, type Client } from 'pg';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { rowsAt } from '../../support/second-compute-node.ts';
-import { shardWork } from '../../support/shard-work.ts';
+import { shardWork, steadyWork } from '../../support/shard-work.ts';
 import {
   belowOtherNodes,
   columns,
@@ -69,20 +69,24 @@ async function faultOf(
   const text = isGeneric ? execute : withConstants(query);
   if (isGeneric) await sharded.query(`DEALLOCATE ALL; ${prepare}`);
   const plan = (await rowsOf(sharded, `EXPLAIN ${text}`)).join('\n');
-  let answer: unknown[][] = [];
-  const work = await shardWork(
+  const answers: string[] = [];
+  const most = {
+    rowsRead: tables * (rows + spare.rows),
+    statements: tables * (statements + spare.statements),
+  };
+  const work = await steadyWork(
+    most,
     sharded,
-    async () => (answer = await rowsOf(sharded, text)),
+    async () => answers.push(JSON.stringify(await rowsOf(sharded, text))),
     tables === 1 ? [1] : [1, 2],
   );
   const expected = await rowsOf(plain, withConstants(query));
   const faults = [
     expected.length === 0 && 'finds no rows in PostgreSQL',
-    JSON.stringify(answer) !== JSON.stringify(expected) && `gives ${JSON.stringify(answer).slice(0, 200)}`,
+    ...answers.map((answer) => answer !== JSON.stringify(expected) && `gives ${answer.slice(0, 200)}`),
     !new RegExp(`Index: .*_${index}\\b`).test(plan) && `does not name ${index}`,
-    work.rowsRead > tables * (rows + spare.rows) && `reads ${String(work.rowsRead)} rows`,
-    work.statements > tables * (statements + spare.statements) &&
-      `sends ${String(work.statements)} statements`,
+    work.rowsRead > most.rowsRead && `reads ${String(work.rowsRead)} rows`,
+    work.statements > most.statements && `sends ${String(work.statements)} statements`,
   ].filter((fault) => fault !== false);
   return faults.length === 0 ? undefined : `${text} ${faults.join(', ')}\n${plan}`;
 }

@@ -223,6 +223,8 @@ test.each([
   await session.query(`SET ${how} = 500`);
   await expect(session.query('CREATE INDEX CONCURRENTLY ON item (n)')).rejects.toMatchObject({ code });
   await running.query('COMMIT');
+  // The error comes before the rollback.
+  await session.query('');
   expect(await builtIndexes()).toEqual(built);
   expect(await openIntents(node)).toBe(0);
 });

@@ -318,7 +318,7 @@ describe('a notification', () => {
     const [branch] = await rowsAt(
       node,
       1,
-      'SELECT trx_mysql_thread_id AS id FROM information_schema.INNODB_TRX WHERE trx_rows_modified > 0',
+      'SELECT trx_mysql_thread_id AS id FROM information_schema.INNODB_TRX WHERE trx_rows_modified > 0 AND trx_mysql_thread_id > 0',
     );
     await rowsAt(node, 1, `KILL ${String(branch?.['id'])}`);
     expect(await outcomeOf(a.query('COMMIT'))).toMatch(/^08/u);

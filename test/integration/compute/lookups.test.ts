@@ -1,7 +1,7 @@
 import type { Client } from 'pg';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
-import { shardWork } from '../../support/shard-work.ts';
+import { shardWork, steadyWork } from '../../support/shard-work.ts';
 import { LookupGenerator } from '../../support/sql/generators/lookup-generator.ts';
 import { lookupKinds, lookupTables } from '../../support/sql/joins/lookup-cases.ts';
 
@@ -27,9 +27,13 @@ const rowsOf = async (session: Client, text: string): Promise<unknown[][]> =>
 /** Runs the statement on both kinds of tables, and compares the rows and the work of the shards. */
 async function check(text: string, statements: number, rowsRead: number): Promise<void> {
   const plan = (await rowsOf(sharded, `EXPLAIN ${text}`)).join('\n');
-  let found: unknown[][] = [];
-  const work = await shardWork(sharded, async () => (found = await rowsOf(sharded, text)));
-  expect(found, plan).toEqual(await rowsOf(local, text));
+  const expected = await rowsOf(local, text);
+  const run = async (): Promise<void> => {
+    expect(await rowsOf(sharded, text), plan).toEqual(expected);
+  };
+  const work = await (text.startsWith('SELECT')
+    ? steadyWork({ statements, rowsRead }, sharded, run)
+    : shardWork(sharded, run));
   expect.soft(work.statements, plan).toBeLessThanOrEqual(statements);
   expect.soft(work.rowsRead, plan).toBeLessThanOrEqual(rowsRead);
 }

@@ -77,7 +77,7 @@ test('a row is returned when its function has read the answer of another partiti
   expect(await Promise.race([row, late])).toEqual([{ id: 3 }]);
   expect(await next()).toEqual([{ id: 2 }]);
   expect(await next()).toEqual([]);
-}, 20_000);
+});
 
 describe('reports over partitions', () => {
   beforeAll(async () => {

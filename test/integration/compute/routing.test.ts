@@ -12,7 +12,7 @@ let sharded: Client;
 let plain: Client;
 
 beforeAll(async () => {
-  node = await startComputeNode(15_921, ['autovacuum=off']);
+  node = await startComputeNode(15_925, ['autovacuum=off']);
   [sharded, plain] = [await node.session(), await node.session()];
   await plain.query('SET kluster.local_ddl = on; CREATE SCHEMA plain; SET search_path = plain');
   await plain.query(routedTables.replaceAll(/ WITH \(shard = \d\)/g, ''));

@@ -183,7 +183,7 @@ test('a transaction that loses its shard while the rows are saved cannot go on',
   await expect.poll(() => messages, { timeout: 30_000 }).toContain('paused at rows_saved');
   expect(await undoTables()).toHaveLength(2);
   const branches =
-    'SELECT trx_mysql_thread_id AS id FROM information_schema.INNODB_TRX WHERE trx_rows_modified > 0';
+    'SELECT trx_mysql_thread_id AS id FROM information_schema.INNODB_TRX WHERE trx_rows_modified > 0 AND trx_mysql_thread_id > 0';
   for (const { id } of await rowsAt(pair.node, 1, branches)) await rowsAt(pair.node, 1, `KILL ${String(id)}`);
   await failed;
   await expect(sql.query('ROLLBACK TO a; COMMIT')).rejects.toMatchObject({ code: '40001' });

@@ -36,7 +36,7 @@ async function withOlderVersion(): Promise<PostgresInstallation> {
 }
 
 beforeAll(async () => {
-  server = await startPostgresServer('127.0.0.1', 15_631, {
+  server = await startPostgresServer('127.0.0.1', 15_635, {
     ...(await computeNodeSettings()),
     installation: await withOlderVersion(),
   });

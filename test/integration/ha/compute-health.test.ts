@@ -132,7 +132,7 @@ describe('a compute node that runs but cannot read a shard', { timeout: 180_000 
     expect((await comp()).status).toBe('inactive');
     await computeAccount(primary, 'UNLOCK');
     await becomes('active');
-    await expect.poll(health, { timeout: 5000 }).toBe(200);
+    await expect.poll(health).toBe(200);
     expect(await reads({ primary, ...second })).toBe(true);
   });
 

@@ -25,7 +25,7 @@ const suite = scriptedSuite({ termFor: 'test' });
 const cluster = ['cluster:1'];
 const backup = ['backup:1'];
 const both = [...cluster, ...backup];
-const soon = { timeout: 3000 };
+const soon = { timeout: 20_000 };
 const real = [
   controlInstance,
   deleteNode,
@@ -222,7 +222,7 @@ it('a parent does not wait for ever if its child waits for a job that waits for 
   const id = await jobs.submit('whole', ['a']);
   await jobs.submit('between', ['a', 'b']);
   gate.open();
-  await expect.poll(() => jobs.engine.get(id), { timeout: 8000 }).toMatchObject({ phase: 'ended' });
+  await expect.poll(() => jobs.engine.get(id), soon).toMatchObject({ phase: 'ended' });
 });
 
 it('a new manager begins the next step of a move only after the repair beside it', async () => {

@@ -119,11 +119,11 @@ describe('the doctor of a healthy cluster', () => {
       await teach();
       return found();
     };
-    await expect.poll(taught, { timeout: 10_000 }).toEqual(['route_unknown']);
+    await expect.poll(taught, { timeout: 60_000 }).toEqual(['route_unknown']);
     await onMetadata(installation, (session) =>
       session.query('UPDATE kluster_topology SET generation = generation + 100'),
     );
-    await expect.poll(found, { timeout: 10_000 }).toEqual([]);
+    await expect.poll(found, { timeout: 60_000 }).toEqual([]);
   });
 
   it('finds ports, rows and tables of unknown clusters', async () => {

@@ -197,7 +197,7 @@ test('an exit is reported at once, and the node is restarted read-only', async (
   await eventually('hello', () => events.find(({ type }) => type === 'hello'));
   const before = await client.instance(replica);
   const killedAt = Date.now();
-  process.kill(before.pid ?? 0, 'SIGKILL');
+  process.kill(before.pid ?? expect.fail('no process'), 'SIGKILL');
   const seenAt = await eventually('the exit', () =>
     events.some((event) => event.type === 'instance' && event.instance.lastExit?.reason === 'signal SIGKILL')
       ? Date.now()

@@ -69,7 +69,7 @@ test('engines outlive a killed agent, and the next one adopts, watches and stops
   const events = watchEvents(client);
   await eventually('hello', () => events.find(({ type }) => type === 'hello'));
   const killedAt = Date.now();
-  process.kill(before[0]?.pid ?? 0, 'SIGKILL');
+  process.kill(before[0]?.pid ?? expect.fail('no process'), 'SIGKILL');
   const seenAt = await eventually('the exit of an adopted process', () =>
     events.some((event) => event.type === 'instance' && event.instance.pid === null) ? Date.now() : undefined,
   );

@@ -72,6 +72,8 @@ export class CaseSession {
         tag: `ERROR ${error instanceof DatabaseError ? error.code : 'of the connection'}`,
       });
     }
+    // An error is sent before the locks are released.
+    if (exchange.failure !== undefined) await this.#client.query('').catch(() => undefined);
     const ordered = orderedStatements(request.text);
     for (const [index, { rows, tag }] of this.#results.entries())
       for (const line of [...(ordered[index] === true ? rows : rows.toSorted()), tag]) answer.push(line);

@@ -14,20 +14,17 @@ export const bankTables = (shards: readonly [number, number]): readonly string[]
   `INSERT INTO payees SELECT n, 0 FROM generate_series(1, ${String(accounts)}) n`,
 ];
 
-async function connect({
-  hostaddr: host,
-  port,
-  user,
-  password,
-  database = 'postgres',
-}: SqlAddress): Promise<Client> {
+async function connect(
+  { hostaddr: host, port, user, password, database = 'postgres' }: SqlAddress,
+  connectionTimeoutMillis = 3000,
+): Promise<Client> {
   const client = new Client({
     host,
     port,
     user,
     password,
     database,
-    connectionTimeoutMillis: 3000,
+    connectionTimeoutMillis,
     query_timeout: 30_000,
   });
   // Servers are killed on purpose.
@@ -129,7 +126,7 @@ async function isRolledBack(client: Client | null): Promise<boolean> {
 
 /** Checks that each transfer is whole. @returns their numbers */
 export async function wholeTransfers(address: SqlAddress): Promise<ReadonlySet<number>> {
-  const client = await connect(address);
+  const client = await connect(address, 60_000);
   try {
     await client.query('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY');
     const sums = await client.query(

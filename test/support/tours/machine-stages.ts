@@ -68,6 +68,7 @@ export const machineStages: readonly Stage[] = [
         });
       await tour.done('return_machine', { hostaddr });
       expect(new Set(primariesOf(await tour.cluster())).size).toBe(2);
+      await tour.expectHealthy();
       expect(await askDoctor(tour.client)).toMatchObject({ clean: true, notices: [] });
     },
   },
