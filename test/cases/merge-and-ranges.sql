@@ -2,6 +2,7 @@
 create table stock (id int)
 merge into stock s using (values (1)) v (id) on s.id = v.id when not matched then insert values (v.id)
 create table t (id int primary key, n int); insert into t select g, g from generate_series(1, 6) g
+merge into stock using (select a.id from t a left join t unused on unused.id = a.n where a.n in (select id from t)) v on stock.id = v.id when matched then delete when not matched then insert values (v.id)
 merge into t using (values (1, 0), (2, 5), (9, 9)) s (id, n) on t.id = s.id when matched and s.n = 0 then delete when matched then update set n = t.n + s.n when not matched then insert values (s.id, s.n)
 B: table t
 merge into t using (values (2, 1), (2, 1)) s (id, n) on t.id = s.id when matched and s.n = 0 then delete when matched then update set n = t.n + s.n when not matched then insert values (s.id, s.n)

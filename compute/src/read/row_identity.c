@@ -112,8 +112,13 @@ kluster_add_row_identity(PlannerInfo *root, Index table, RangeTblEntry *entry, R
 void
 kluster_add_merge_identity(PlannerInfo *root, Index table, Oid relid)
 {
-	if (root->parse->commandType != CMD_MERGE || !bms_is_member(table, root->leaf_result_relids) ||
-		!kluster_is_managed(relid))
+	if (root->parse->commandType != CMD_MERGE || !kluster_is_managed(relid))
+		return;
+	/* Some releases, such as 17.12, list the named table only later, and open it again whenever they have removed a join. */
+	if (table == root->parse->resultRelation
+			? planner_rt_fetch(table, root)->inh ||
+				  AttributeNumberIsValid(ExecFindJunkAttributeInTlist(root->processed_tlist, row_number_name))
+			: !bms_is_member(table, root->leaf_result_relids))
 		return;
 	add_row_identity_var(root, makeVar(table, SelfItemPointerAttributeNumber, TIDOID, -1, InvalidOid, 0),
 						 table, row_number_name);
