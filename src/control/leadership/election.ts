@@ -4,7 +4,16 @@ import Value from 'typebox/value';
 import { errorText, KlusterError } from '../../base/core/errors/kluster-error.ts';
 import { pause } from '../../base/core/timing.ts';
 import { EtcdRefusal, unlessUnreachable, type Entry, type EtcdClient } from './etcd-client.ts';
-import { keys, leaseSeconds, LeaderLease, silenceMs, validUntil, type FormerLeader } from './leader-lease.ts';
+import {
+  longLeaseSeconds,
+  overloadMs,
+  keys,
+  leaseSeconds,
+  LeaderLease,
+  silenceMs,
+  validUntil,
+  type FormerLeader,
+} from './leader-lease.ts';
 
 /** In ms, between checks who leads. */
 const lookMs = 150;
@@ -47,6 +56,8 @@ export class Election {
   #leader: ManagerPlace | null = null;
   #lastContactAt = -Infinity;
   #leaderLease: LeaderLease | undefined;
+  /** When the last two leases of this manager have expired. */
+  #expiries: readonly number[] = [];
   #entries: ReadonlyMap<string, Entry> = new Map();
   #formerLeader: FormerLeader | undefined;
   /** The last heartbeat of the leader. */
@@ -73,6 +84,8 @@ export class Election {
 
   /** Resolves when this manager becomes the leader; undefined if the signal was aborted before. */
   async win(signal: AbortSignal): Promise<LeaderLease | undefined> {
+    const expiredAt = this.#leaderLease?.expiredAt;
+    if (expiredAt !== undefined) this.#expiries = [...new Set([...this.#expiries, expiredAt])].slice(-2);
     while (!signal.aborted) {
       const leaderLease = await this.#stand().catch((error: unknown) => {
         if (!(error instanceof KlusterError || error instanceof EtcdRefusal)) throw error;
@@ -93,12 +106,10 @@ export class Election {
     await leaderLease.change([], [{ key: keys.next, value: JSON.stringify(successor), lease }]);
   }
 
-  /** Not if there is another leader or another named successor. */
+  /** Not if there is another leader or another named successor. An outdated entry of its own is always removed. */
   #mayStand(entries: ReadonlyMap<string, Entry>): boolean {
-    return [keys.leader, keys.next].every((key) => {
-      const place = placeOf(entries.get(key));
-      return place === undefined || isSame(place, this.#options.self);
-    });
+    const place = placeOf(entries.get(keys.leader)) ?? placeOf(entries.get(keys.next));
+    return place === undefined || isSame(place, this.#options.self);
   }
 
   async #stand(): Promise<LeaderLease | undefined> {
@@ -113,7 +124,10 @@ export class Election {
       return undefined;
     }
     const askedAt = performance.now();
-    const { id: lease, milliseconds } = await etcd.grantLease(leaseSeconds);
+    const isLong =
+      this.#leaderLease?.isStillOverloaded() === true ||
+      this.#expiries.filter((at) => askedAt - at < overloadMs).length > 1;
+    const { id: lease, milliseconds } = await etcd.grantLease(isLong ? longLeaseSeconds : leaseSeconds);
     const epochEntry = entries.get(keys.epoch);
     const epoch = Number(epochEntry?.value ?? 0) + 1;
     const isElected = await etcd.change(
@@ -133,12 +147,18 @@ export class Election {
       await etcd.revokeLease(lease).catch(() => undefined);
       return undefined;
     }
+    if (isLong)
+      this.#options.logger.warn(
+        { seconds: longLeaseSeconds },
+        'this manager has missed its leases, and takes a longer one; check its load, disk and network',
+      );
     this.#leaderLease = new LeaderLease({
       etcd,
       lease,
       entry,
       epoch,
-      validUntil: validUntil(askedAt, milliseconds),
+      validUntil: validUntil(askedAt, milliseconds, isLong),
+      isLong,
       // A named successor takes over from a leader that is still there.
       formerLeader: entries.has(keys.next) ? undefined : this.#formerLeader,
     });
@@ -171,7 +191,7 @@ export class Election {
   async #endSilentLease(entries: ReadonlyMap<string, Entry>, askedAt: number): Promise<boolean> {
     const lease = entries.get(keys.leader)?.lease;
     const beat = entries.get(keys.beat);
-    // Leaders of earlier versions have no heartbeat.
+    // Leaders of earlier versions have no heartbeat, and only etcd ends a long lease.
     if (lease === undefined || beat?.value !== lease) this.#beat = undefined;
     else if (this.#beat?.revision !== beat.revision)
       this.#beat = { revision: beat.revision, seenAt: performance.now() };

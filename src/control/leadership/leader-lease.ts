@@ -4,6 +4,10 @@ import type { Change, Condition, Entry, EtcdClient } from './etcd-client.ts';
 
 /** The shortest lease with the timeouts of etcd here. It ends the leadership if no other manager does this before. */
 export const leaseSeconds = 2;
+/** For an overloaded manager: each new term repeats the present steps of all jobs, which adds to the load. */
+export const longLeaseSeconds = 10;
+/** In ms; an overload is over when no heartbeat has been late for this time. */
+export const overloadMs = 300_000;
 /**
  * In ms; without a heartbeat for this time, the other managers revoke the lease of the leader. They do not wait for etcd,
  * which looks for expired leases only twice a second.
@@ -19,7 +23,7 @@ const marginMs = 250;
 /** Keys of the shared data in etcd. */
 export const keys = {
   leader: 'leader',
-  /** The leader writes it again and again; its value is the lease of the leader. */
+  /** The leader writes it again and again; its value is the lease that the others may revoke when these writes stop. */
   beat: 'beat',
   epoch: 'epoch',
   next: 'next',
@@ -43,6 +47,8 @@ interface LeaderLeaseOptions {
   readonly epoch: number;
   /** On the clock of `performance.now()`. */
   readonly validUntil: number;
+  /** Whether it lasts for `longLeaseSeconds`, also without heartbeats, until the overload is over. */
+  readonly isLong?: boolean;
   readonly formerLeader?: FormerLeader | undefined;
 }
 
@@ -58,11 +64,17 @@ export class LeaderLease {
   #epoch: number;
   #validUntil: number;
   #expiry: NodeJS.Timeout | undefined;
+  #isLong: boolean;
+  #renewedAt = performance.now();
+  /** When a short lease would last have ended. */
+  #lateAt = performance.now();
+  #expiredAt: number | undefined;
 
   constructor(options: LeaderLeaseOptions) {
     this.#options = options;
     this.#epoch = options.epoch;
     this.#validUntil = options.validUntil;
+    this.#isLong = options.isLong ?? false;
     this.#expireInTime();
     this.#renewing = this.#renew();
   }
@@ -76,8 +88,17 @@ export class LeaderLease {
     return this.#options.formerLeader;
   }
 
+  /** On the clock of `performance.now()`; undefined if it lasts, or has ended for another reason. */
+  get expiredAt(): number | undefined {
+    return this.#expiredAt;
+  }
+
   get lost(): AbortSignal {
     return this.#lost.signal;
+  }
+
+  isStillOverloaded(): boolean {
+    return this.#isLong && performance.now() - this.#lateAt < overloadMs;
   }
 
   /** Also detects an expired lease itself, because the timers of a suspended process run too late. */
@@ -125,6 +146,7 @@ export class LeaderLease {
   #lose(reason: string): void {
     clearTimeout(this.#expiry);
     if (this.#lost.signal.aborted) return;
+    if (performance.now() >= this.#validUntil) this.#expiredAt = this.#validUntil;
     this.#lost.abort(new KlusterError('not_leader', `this manager does not lead any more: ${reason}`));
   }
 
@@ -148,10 +170,10 @@ export class LeaderLease {
     const askedAt = performance.now();
     try {
       const milliseconds = await etcd.renewLease(lease);
-      const beat = { key: keys.beat, value: lease, lease };
+      const beat = { key: keys.beat, value: this.#isLong ? 'long' : lease, lease };
       if (milliseconds === 0) this.#lose('its lease has ended');
       else if (await etcd.change([{ key: keys.leader, entry }], [beat], writeMs))
-        this.#extend(validUntil(askedAt, milliseconds));
+        this.#extend(askedAt, milliseconds);
       else this.#lose('another manager has revoked its lease');
       return true;
     } catch (error) {
@@ -165,15 +187,20 @@ export class LeaderLease {
    * `silenceMs`, and all permissions from earlier heartbeats have ended by then. But a heartbeat can still be written between
    * this decision and the revocation. Its answer comes after the end, and must not count.
    */
-  #extend(until: number): void {
+  #extend(askedAt: number, milliseconds: number): void {
     if (!this.isValid()) return;
+    const now = performance.now();
+    if (now >= validUntil(this.#renewedAt, milliseconds, false)) this.#lateAt = now;
     // Answers may arrive in another order.
-    this.#validUntil = Math.max(this.#validUntil, until);
+    this.#renewedAt = Math.max(this.#renewedAt, askedAt);
+    // The permission shrinks before a heartbeat lets the others revoke it. It never grows again: they may have decided already.
+    this.#isLong = this.isStillOverloaded();
+    this.#validUntil = validUntil(this.#renewedAt, milliseconds, this.#isLong);
     this.#expireInTime();
   }
 }
 
 /** How long a manager may lead after it has asked for a lease, or for its renewal with a heartbeat. */
-export function validUntil(askedAt: number, milliseconds: number): number {
-  return askedAt + Math.min(milliseconds, silenceMs) - marginMs;
+export function validUntil(askedAt: number, milliseconds: number, isLong: boolean): number {
+  return askedAt + (isLong ? milliseconds : Math.min(milliseconds, silenceMs)) - marginMs;
 }

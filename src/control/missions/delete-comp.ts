@@ -9,7 +9,7 @@ import { identifier } from '../../base/core/parameters/fields.ts';
 import { endBranchesOf } from '../ha/watch/branches.ts';
 import { defineMission, type JobView } from '../jobs/mission.ts';
 import { pointOfNoReturn, serial, type Group, type Step } from '../jobs/plan.ts';
-import type { Services } from '../jobs/services.ts';
+import { isAway, type Services } from '../jobs/services.ts';
 import { agentReports } from '../queries/agent-reports.ts';
 import { jobPart } from './attachment-parts.ts';
 import { admitChange, requireWholeCluster, type ShapeRules } from './clusters/admit-change.ts';
@@ -156,9 +156,13 @@ function drain({ clusterId: cluster, comp, place }: Deletion): Step<Services> {
       const { database, computeNodes } = services.catalog;
       const id = computeNodeId(comp.id);
       const node = await database.read((sql) => computeNodes.find(sql, id), signal);
-      // Missed heartbeats do not decide this: the agent may be busy, or have just returned.
-      const reports = await agentReports(services, [place], signal);
-      if (node === undefined || reports.get(place.hostaddr) === undefined) return null;
+      if (node === undefined) return null;
+      // The agent may have just returned.
+      if (
+        isAway(services.liveness, place) &&
+        (await agentReports(services, [place], signal)).get(place.hostaddr) === undefined
+      )
+        return null;
       try {
         await drainAndStop(context, { ...place, nodeId: id, clusterId: clusterId(cluster) }, async () => {
           if (isInUse(node))

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { pause } from '../../../src/base/core/timing.ts';
 import { unlessUnreachable } from '../../../src/control/leadership/etcd-client.ts';
 import { Membership } from '../../../src/control/leadership/membership.ts';
 import { GroupSeat } from '../../support/managers/manager-group.ts';
@@ -64,3 +65,15 @@ it('reads that an election of etcd interrupts are repeated', async () => {
   // A busy machine may miss the short deadline of a read.
   expect([...errors].filter((error) => !error.includes('not done within'))).toEqual([]);
 }, 120_000);
+
+it('a manager that has missed two leases keeps the third through the same pause', async () => {
+  const kept: boolean[] = [];
+  for (let term = 0; term < 3; term += 1) {
+    const lease = (await seats[0].group.win(signal)) ?? expect.fail('not elected');
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2200);
+    await pause(700);
+    kept.push(lease.isValid());
+    await lease.resign();
+  }
+  expect(kept).toEqual([false, false, true]);
+});
