@@ -37,15 +37,6 @@ function ofItsKind<Answer>(
 export const publicAddress = (address: VaultAddress): PublicAddress =>
   ofItsKind(address, (kind) => kind.publicAddress(address));
 
-/** Whether two addresses differ at most in how they log in. */
-export function isSamePlace(one: VaultAddress, other: VaultAddress): boolean {
-  const [left, right] = [storageRequest(one), storageRequest(other)];
-  return (
-    one.kind === other.kind &&
-    (['hostaddr', 'port', 'bucket', 'path'] as const).every((key) => left[key] === right[key])
-  );
-}
-
 /** A request that gives this address, with its credentials. */
 export const storageRequest = (address: VaultAddress): Omit<StorageRequest, 'stype'> =>
   ofItsKind(address, (kind) => kind.requestOf(address));

@@ -1,4 +1,4 @@
-import { readdir } from 'node:fs/promises';
+import { readdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ownUser } from '../../../src/control/jobs/directory.ts';
@@ -62,8 +62,9 @@ test(
         ...cluster,
         backup: [{ db_table: 'postgres.public.scan' }],
       });
-      for (const name of ['far', 'renamed']) {
-        await installation.done('create_backup_storage', { name, stype: 'LOCAL', path: far });
+      await symlink('.', join(far, '../link'));
+      for (const [name, path] of Object.entries({ far, renamed: join(far, '../link/backups') })) {
+        await installation.done('create_backup_storage', { name, stype: 'LOCAL', path });
         await installation.done('manual_backup_cluster', { ...cluster, storage: name });
       }
       await installation.done('manual_backup_cluster', cluster);

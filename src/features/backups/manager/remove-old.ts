@@ -1,4 +1,3 @@
-import { isSamePlace } from '../../../base/vault/address.ts';
 import type { BackupStorage } from '../../../control/catalog/backups/backup-storages.ts';
 import type { Backup } from '../../../control/catalog/backups/backups.ts';
 import { jobsUnderLock } from '../../../control/catalog/jobs.ts';
@@ -9,6 +8,7 @@ import { leftBackups } from '../../../base/core/backups/retention.ts';
 import { installationName } from '../../../base/core/trust/seal.ts';
 import { backupLock } from '../../../base/core/backups/lock.ts';
 import type { Services } from '../../../control/jobs/services.ts';
+import { missingImages } from '../missions/backup-storage/missing-images.ts';
 import { describeBackups } from '../missions/backup/describe.ts';
 
 /**
@@ -76,19 +76,19 @@ async function removeFiles(
   const own = `${installationName(secret)}/${clusterName}`;
   const places = await catalog.database.read((sql) => allPlaces(services, sql), signal);
   for (const { name, address } of places) {
-    // One place can have several names.
-    const names = new Set(places.filter((one) => isSamePlace(one.address, address)).map((one) => one.name));
-    const foldersOf = (backups: readonly Backup[]): ReadonlySet<string> =>
-      new Set(
-        backups
-          .filter(({ storage }) => names.has(storage))
-          .flatMap(({ images }) => images.map(folderOfImage)),
-      );
+    const expired = old.filter(({ storage }) => storage === name);
     // Another storage may hold a copy that an operator has made.
-    if (!old.some(({ storage }) => storage === name)) continue;
-    const needed = foldersOf(kept);
+    if (expired.length === 0) continue;
+    // One place can have several names and addresses, so its files decide.
+    const elsewhere = kept.filter(({ storage }) => storage !== name);
+    const missing = await missingImages(services, address, elsewhere, signal);
+    const needed = foldersOf(
+      kept.filter(
+        ({ storage, images }) => storage === name || images.some(({ image }) => !missing.has(image)),
+      ),
+    );
     // The first folder of the metadata is shared with other clusters.
-    const series = [...foldersOf(old)].filter(
+    const series = [...foldersOf(expired)].filter(
       (folder) => folder.startsWith(`${own}/`) && !needed.has(folder),
     );
     const folders = [
@@ -111,4 +111,5 @@ async function allPlaces(
   return places.filter((place) => place !== undefined);
 }
 
-const folderOfImage = ({ folder }: Backup['images'][number]): string => folder;
+const foldersOf = (backups: readonly Backup[]): ReadonlySet<string> =>
+  new Set(backups.flatMap(({ images }) => images.map(({ folder }) => folder)));

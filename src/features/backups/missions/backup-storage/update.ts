@@ -1,7 +1,5 @@
 import Type from 'typebox';
-import { Parse } from 'typebox/value';
 import { archivesOf } from '../../catalog/archives.ts';
-import { runOnce } from '../../../../base/client/agent-operation.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { defineMission } from '../../../../control/jobs/mission.ts';
 import { pointOfNoReturn, serial, type Step } from '../../../../control/jobs/plan.ts';
@@ -9,6 +7,7 @@ import type { Services } from '../../../../control/jobs/services.ts';
 import { endArchive } from './end-archive.ts';
 import { vaultAddress } from '../../../../base/vault/address.ts';
 import { storageLock } from './create.ts';
+import { missingImages } from './missing-images.ts';
 import { backupStorageParas, type BackupStorageParas } from './parameters.ts';
 import { probeStep } from './probe.ts';
 import { catalogStep } from '../../../../control/missions/catalog-step.ts';
@@ -65,15 +64,10 @@ function compareStep(paras: BackupStorageParas): Step<Services> {
     title: `look for the backups of ${name} there`,
     deadlineMs: 600_000,
     async run({ services, signal }) {
-      const { catalog, metadata } = services;
+      const { catalog } = services;
       const all = await catalog.database.read((sql) => catalog.backups.list(sql), signal);
       const backups = all.filter(({ storage }) => storage === name);
-      const images = backups.flatMap((one) => one.images.map(({ folder, image }) => ({ folder, image })));
-      const sealedAddress = metadata.operations.seal('vault-address', JSON.stringify(vaultAddress(paras)));
-      const order = { name: 'missing-images', kind: 'missing-images', request: { sealedAddress, images } };
-      const missing = new Set(
-        Parse(Type.Array(Type.String()), await runOnce(metadata.operations, order, signal)),
-      );
+      const missing = await missingImages(services, vaultAddress(paras), backups, signal);
       const lost = backups.filter((one) => one.images.some(({ image }) => missing.has(image)));
       if (lost.length === 0) return null;
       const names = lost.map(({ clusterName, takenAt }) => `${clusterName} of ${takenAt.toISOString()}`);
