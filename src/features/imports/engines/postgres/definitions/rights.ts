@@ -105,6 +105,15 @@ export function grantStatements(
   });
 }
 
+/** An older source lacks this privilege. Without it, the owner could not refresh a materialized view any more. */
+const maintenanceBy = (owner: string): Grant => ({
+  grantee: owner,
+  grantor: owner,
+  privilege: 'MAINTAIN',
+  column: null,
+  isGrantable: false,
+});
+
 /** In the cluster the owner is the grantor of all privileges. */
 export function rightsStatements(rights: Rights, targetVersion: number): readonly string[] {
   const { alterAs, grantAs, identity, owner, isUsual, ownerHasAll } = rights;
@@ -118,6 +127,7 @@ export function rightsStatements(rights: Rights, targetVersion: number): readonl
   const grants = rights.grants.filter(
     ({ grantee, column }) => grantee !== owner || column !== null || !ownerHasAll,
   );
+  if (!ownerHasAll && grantAs === 'TABLE') grants.push(maintenanceBy(owner));
   return [...statements, ...grantStatements(grants, on, targetVersion)];
 }
 
@@ -145,7 +155,8 @@ export function defaultRightsStatements(rights: DefaultRights, targetVersion: nu
   const role = quoteIdentifier(rights.role);
   const head = `ALTER DEFAULT PRIVILEGES FOR ROLE ${role}${rights.schema === null ? '' : ` IN SCHEMA ${rights.schema}`}`;
   const revoke = rights.schema === null ? [`REVOKE ALL ON ${rights.objects} FROM PUBLIC, ${role}`] : [];
-  return [...revoke, ...grantStatements(rights.grants, rights.objects, targetVersion)].map(
+  const own = rights.schema === null && rights.objects === 'TABLES' ? [maintenanceBy(rights.role)] : [];
+  return [...revoke, ...grantStatements([...rights.grants, ...own], rights.objects, targetVersion)].map(
     (action) => `${head} ${action}`,
   );
 }
