@@ -58,6 +58,7 @@
 #endif
 
 #if PG_VERSION_NUM >= 180000
+#include "catalog/pg_constraint.h"
 #include "commands/explain_format.h"
 #include "commands/explain_state.h"
 #endif
@@ -485,6 +486,19 @@ kluster_not_null_constraints(const CreateStmt *statement)
 #endif
 }
 
+/* Of a column that is NOT NULL; NULL where this is only a flag. */
+static inline const char *
+kluster_not_null_name(Oid relid, AttrNumber column)
+{
+#if PG_VERSION_NUM >= 180000
+	HeapTuple row = findNotNullConstraintAttnum(relid, column);
+
+	if (row != NULL)
+		return NameStr(((Form_pg_constraint) GETSTRUCT(row))->conname);
+#endif
+	return NULL;
+}
+
 /* Does LIKE … INCLUDING INDEXES add indexes to foreign tables? */
 #define KLUSTER_LIKE_GIVES_INDEXES (PG_VERSION_NUM < 180000)
 
@@ -791,6 +805,45 @@ kluster_parameter_with_flag(const char *name)
 #define KLUSTER_MATCHED_ACTIONS(target) ((target)->ri_matchedMergeAction)
 #define KLUSTER_IS_BY_SOURCE(action) ((void) (action), false)
 #endif
+
+#if PG_VERSION_NUM >= 170000
+#define KLUSTER_SETS_EXPRESSION(command) ((command)->subtype == AT_SetExpression)
+#define KLUSTER_MAINTAIN ACL_MAINTAIN
+#else
+#define KLUSTER_SETS_EXPRESSION(command) ((void) (command), false)
+#define KLUSTER_MAINTAIN ACL_NO_RIGHTS
+#endif
+
+/* The privileges of which LOCK TABLE needs one. */
+static inline AclMode
+kluster_lock_privileges(LOCKMODE mode)
+{
+	AclMode for_all = ACL_UPDATE | ACL_DELETE | ACL_TRUNCATE | KLUSTER_MAINTAIN;
+
+#if PG_VERSION_NUM >= 160000
+	return for_all | (mode <= RowExclusiveLock ? ACL_INSERT : 0) | (mode == AccessShareLock ? ACL_SELECT : 0);
+#else
+	return mode == AccessShareLock ? ACL_SELECT : for_all | (mode == RowExclusiveLock ? ACL_INSERT : 0);
+#endif
+}
+
+/* Is this Var of RETURNING written as old.…? */
+#if PG_VERSION_NUM >= 180000
+#define KLUSTER_IS_OLD(column) ((column)->varreturningtype == VAR_RETURNING_OLD)
+#else
+#define KLUSTER_IS_OLD(column) false
+#endif
+
+/* The expression for which a column of this entry stands, if the entry is that of GROUP BY; otherwise NULL. */
+static inline Node *
+kluster_grouped_expression(const RangeTblEntry *entry, AttrNumber column)
+{
+#if PG_VERSION_NUM >= 180000
+	if (entry->rtekind == RTE_GROUP)
+		return list_nth(entry->groupexprs, column - 1);
+#endif
+	return NULL;
+}
 
 /* PostgreSQL 15 has one list of generated columns for new and for updated rows, which the first row would decide. */
 #if PG_VERSION_NUM >= 160000

@@ -89,6 +89,13 @@ release_session_locks(int code, Datum argument)
 }
 
 void
+kluster_lift_transaction_timeout(void)
+{
+	if (GetConfigOption("transaction_timeout", true, false) != NULL)
+		SetConfigOption("transaction_timeout", "0", PGC_SUSET, PGC_S_OVERRIDE);
+}
+
+void
 kluster_connect_worker(const char *database)
 {
 	static const char *const settings[][2] = {
@@ -110,6 +117,7 @@ kluster_connect_worker(const char *database)
 	before_shmem_exit(release_session_locks, (Datum) 0);
 	for (size_t i = 0; i < lengthof(settings); i++)
 		SetConfigOption(settings[i][0], settings[i][1], PGC_SUSET, PGC_S_OVERRIDE);
+	kluster_lift_transaction_timeout();
 }
 
 void

@@ -37,6 +37,9 @@ extern void kluster_register_worker(const char *function, const char *what);
  */
 extern void kluster_connect_worker(const char *database);
 
+/* For a worker without a database. Since PostgreSQL 17, this limit for applications would end it too. */
+extern void kluster_lift_transaction_timeout(void);
+
 /* The start of a process that works in rounds in KLUSTER_HOME_DATABASE. Its statements wait for no failover. */
 extern void kluster_prepare_rounds(pqsigfunc on_termination);
 

@@ -20,6 +20,7 @@
 #include "utils/portal.h"
 #include "utils/syscache.h"
 
+#include "base/compat.h"
 #include "constraints/reference_known.h"
 #include "remote/connections/level.h"
 #include "constraints/deferred_key.h"
@@ -316,6 +317,8 @@ reaches_partitions(const Node *statement)
 			case AT_SetStorage:
 				return ((const AlterTableStmt *) statement)->relation->inh;
 			default:
+				if (KLUSTER_SETS_EXPRESSION(lfirst_node(AlterTableCmd, cell)))
+					return ((const AlterTableStmt *) statement)->relation->inh;
 				break;
 		}
 	return false;

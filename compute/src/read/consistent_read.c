@@ -15,6 +15,7 @@
 #include "read/cursor.h"
 #include "read/deparse.h"
 #include "read/indexes/portions.h"
+#include "read/locking/candidates.h"
 #include "read/locking/lock_plan.h"
 #include "read/own_changes.h"
 #include "read/relation.h"
@@ -245,7 +246,8 @@ needs_former_rows(KlusterScan *scan, KlusterAccess access)
 	const EState *estate = scan->node->ss.ps.state;
 
 	return access == KLUSTER_READ && (scan->candidates == NULL || has_committed_candidates(scan) ||
-									  estate->es_plannedstmt->commandType == CMD_MERGE);
+									  estate->es_plannedstmt->commandType == CMD_MERGE ||
+									  (scan->candidates->flags & KLUSTER_LOCKS_FOR_MERGE) != 0);
 }
 
 static KlusterConnection *

@@ -90,6 +90,14 @@ secure_table(Query *query, int number, Securing *securing)
 	securing->applies = securing->applies || applies;
 }
 
+/* Not if the MERGE reaches a sharded table through a view. */
+static bool
+has_policies_of_rewriter(const Query *query)
+{
+	return query->commandType == CMD_MERGE &&
+		   rt_fetch(query->resultRelation, query->rtable)->relkind != RELKIND_FOREIGN_TABLE;
+}
+
 /* The rewriter has added the policies of the target (write/merge/merge_target.h), but cannot tell that they lead back to it. */
 static void
 secure_parts_of_merge(Query *merge, Securing *securing)
@@ -114,7 +122,7 @@ secure_node(Node *node, void *securing)
 	if (!IsA(node, Query))
 		return expression_tree_walker(node, secure_node, securing);
 	/* First what is there already, because the subqueries of policies are secured when they are added. */
-	if (castNode(Query, node)->commandType == CMD_MERGE)
+	if (has_policies_of_rewriter(castNode(Query, node)))
 		secure_parts_of_merge(castNode(Query, node), securing);
 	else
 		(void) query_tree_walker(castNode(Query, node), secure_node, securing, 0);

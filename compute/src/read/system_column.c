@@ -208,13 +208,22 @@ kluster_returns_header(const ModifyTable *plan)
 		   list_member_int(columns, MinTransactionIdAttributeNumber);
 }
 
+static bool
+has_old_version(Node *node, void *context)
+{
+	if (node != NULL && IsA(node, Var))
+		return KLUSTER_IS_OLD((Var *) node) && has_version(node, NULL);
+	return expression_tree_walker(node, has_old_version, NULL);
+}
+
 void
 kluster_check_returning(const ModifyTable *plan, Oid relid)
 {
 	ListCell *cell;
 
 	if (plan != NULL &&
-		(has_version((Node *) plan->onConflictSet, NULL) || has_version(plan->onConflictWhere, NULL)))
+		(has_version((Node *) plan->onConflictSet, NULL) || has_version(plan->onConflictWhere, NULL) ||
+		 (plan->operation == CMD_UPDATE && has_old_version((Node *) plan->returningLists, NULL))))
 		kluster_refuse_system_column(relid, MinTransactionIdAttributeNumber);
 	foreach(cell, returned_system_columns(plan))
 		if (lfirst_int(cell) != TableOidAttributeNumber &&

@@ -59,6 +59,27 @@ operands_of(Node *comparison)
 								   : castNode(ScalarArrayOpExpr, comparison)->args;
 }
 
+/* InvalidOid for any other expression. */
+static Oid
+table_of_tableoid(const Node *expression, const Nesting *nesting)
+{
+	const Var *column = (const Var *) expression;
+	const RangeTblEntry *entry;
+
+	if (expression != NULL && IsA(expression, RelabelType))
+		return table_of_tableoid((Node *) ((const RelabelType *) expression)->arg, nesting);
+	if (expression == NULL || !IsA(expression, Var))
+		return InvalidOid;
+	for (Index level = 0; level < column->varlevelsup && nesting != NULL; level++)
+		nesting = nesting->outer;
+	if (nesting == NULL || column->varno < 1 || column->varno > list_length(nesting->query->rtable))
+		return InvalidOid;
+	entry = rt_fetch(column->varno, nesting->query->rtable);
+	if (entry->rtekind != RTE_RELATION)
+		return table_of_tableoid(kluster_grouped_expression(entry, column->varattno), nesting);
+	return column->varattno == TableOidAttributeNumber ? entry->relid : InvalidOid;
+}
+
 /*
  * In a comparison with the OID of a distributed table, tableoid is this OID for all its parts:
  * CASE WHEN tableoid = <part> AND <the other side has its table> THEN <table> ... ELSE tableoid END
@@ -69,6 +90,7 @@ cover_parts(Node *comparison, Oid function, int side, const Nesting *nesting)
 	List *operands = operands_of(comparison);
 	Var *column;
 	Node *other;
+	Oid relid;
 	CaseExpr *choice;
 	ListCell *cell;
 
@@ -78,14 +100,11 @@ cover_parts(Node *comparison, Oid function, int side, const Nesting *nesting)
 	other = list_nth(operands, 1 - side);
 	while (IsA(column, RelabelType))
 		column = (Var *) ((RelabelType *) column)->arg;
-	if (!IsA(column, Var) || column->varattno != TableOidAttributeNumber || depends_on_rows(other, NULL) ||
-		contain_volatile_functions(other) || expression_returns_set(other))
+	relid = table_of_tableoid((Node *) column, nesting);
+	if (!OidIsValid(relid) || depends_on_rows(other, NULL) || contain_volatile_functions(other) ||
+		expression_returns_set(other))
 		return;
-	for (Index level = 0; level < column->varlevelsup; level++)
-		nesting = nesting->outer;
-	if (rt_fetch(column->varno, nesting->query->rtable)->rtekind != RTE_RELATION)
-		return;
-	choice = kluster_whole_oid_choice(column, rt_fetch(column->varno, nesting->query->rtable)->relid);
+	choice = kluster_whole_oid_choice(column, relid);
 	if (choice == NULL)
 		return;
 	foreach(cell, choice->args)

@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { majorOf } from '../../../src/base/engines/installation/postgres-installation.ts';
 import { defineApplicationRole } from '../../../src/base/engines/postgres/application-role.ts';
 import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
 import type { SqlAddress } from '../../../src/base/engines/sql.ts';
@@ -9,19 +10,24 @@ import { startComputeNode, type ComputeNode } from '../../support/compute-node.t
 import { startPostgresServer, type PostgresServer } from '../../support/postgres-server.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 import { startSecondComputeNode } from '../../support/second-compute-node.ts';
-import { parseCases, readCases } from '../../support/sql-cases/case-file.ts';
+import { parseCases, readCases, type SqlCase } from '../../support/sql-cases/case-file.ts';
 import { compareCase, type CaseServers } from '../../support/sql-cases/compare-case.ts';
 import { usualPatience } from '../../support/sql-cases/play-case.ts';
 import { definitionDifferences, withNodeFromSnapshot } from '../../support/sql-cases/same-definitions.ts';
 
 const chosen = process.env['KLUSTER_TEST_CASES'] ?? join(import.meta.dirname, '../../cases');
 const directory = chosen.endsWith('.sql') ? dirname(chosen) : chosen;
+const major = majorOf(await postgresWithExtension());
+const firstMajorOf = (file: string): number => Number(/^since-(\d+)\./.exec(file)?.[1] ?? 0);
 const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) =>
-  directory === chosen ? name.endsWith('.sql') : name === basename(chosen),
+  directory === chosen ? name.endsWith('.sql') && firstMajorOf(name) <= major : name === basename(chosen),
 );
 /** `npm test` has no time for all cases of the larger files. */
-const isSampled = (_: unknown, index: number): boolean =>
-  process.env['KLUSTER_TEST_CASES'] !== undefined || index < 4 || index % 3 === 0;
+const isSampled = ({ file }: SqlCase, index: number): boolean =>
+  firstMajorOf(basename(file)) > 0 ||
+  process.env['KLUSTER_TEST_CASES'] !== undefined ||
+  index < 4 ||
+  index % 3 === 0;
 const port = 29_730;
 const role = { user: 'application', password: 'Application-1' };
 

@@ -258,6 +258,7 @@ kluster_messenger_main(Datum argument)
 	BackgroundWorkerUnblockSignals();
 	/* Without a database, because it delivers to all of them. */
 	BackgroundWorkerInitializeConnection(NULL, NULL, 0);
+	kluster_lift_transaction_timeout();
 	SetConfigOption("kluster.failover_timeout", "0", PGC_SUSET, PGC_S_OVERRIDE);
 	SetConfigOption("default_transaction_isolation", "read committed", PGC_SUSET, PGC_S_OVERRIDE);
 	context = AllocSetContextCreate(TopMemoryContext, "kluster messenger", ALLOCSET_DEFAULT_SIZES);

@@ -138,6 +138,8 @@ take_provider(CreatedbStmt *statement, KlusterLocale *locale, const char *both)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("%s locale must be specified",
 							   locale->provider == COLLPROVIDER_ICU ? "ICU" : "builtin")));
+	if (locale->provider == KLUSTER_BUILTIN_PROVIDER && strcmp(locale->name, "C.UTF8") == 0)
+		locale->name = "C.UTF-8";
 	kluster_require_locale(locale->provider, locale->name);
 }
 

@@ -6,6 +6,7 @@
 #include "nodes/nodeFuncs.h"
 #include "utils/lsyscache.h"
 
+#include "base/compat.h"
 #include "definitions/distribution/bare_columns.h"
 
 static bool
@@ -40,7 +41,10 @@ kluster_strip_table_name(Node *definition, Oid relid)
 				kluster_strip_table_name(lfirst(cell), relid);
 			break;
 		case T_AlterTableCmd:
-			kluster_strip_table_name(castNode(AlterTableCmd, definition)->def, relid);
+			if (KLUSTER_SETS_EXPRESSION(castNode(AlterTableCmd, definition)))
+				(void) strip(castNode(AlterTableCmd, definition)->def, &relid);
+			else
+				kluster_strip_table_name(castNode(AlterTableCmd, definition)->def, relid);
 			break;
 		case T_ColumnDef:
 			(void) strip(castNode(ColumnDef, definition)->raw_default, &relid);

@@ -257,11 +257,14 @@ settle_like(Text *text, const TableLikeClause *like)
 	for (int i = 0; i < RelationGetNumberOfAttributes(relation); i++)
 	{
 		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(relation), i);
+		const char *constraint = kluster_not_null_name(column->attrelid, column->attnum);
 
 		if (column->attisdropped)
 			continue;
 		appendStringInfoString(&columns, columns.len > 0 ? ", " : "");
 		kluster_append_column(&columns, column);
+		if (constraint != NULL)
+			appendStringInfo(&columns, " CONSTRAINT %s", quote_identifier(constraint));
 		appendStringInfoString(&columns, column->attnotnull ? " NOT NULL" : "");
 	}
 	relation_close(relation, NoLock);

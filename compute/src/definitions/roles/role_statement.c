@@ -9,6 +9,7 @@
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "utils/acl.h"
+#include "utils/guc.h"
 #include "utils/syscache.h"
 
 #include "base/compat.h"
@@ -166,6 +167,13 @@ kluster_begin_role_statement(KlusterRoleStatement *work, PlannedStmt *planned, b
 		return planned;
 	planned = copyObject(planned);
 	work->elevated = prepare(planned->utilityStmt, work) || permitted;
+	/* The creator would grant this membership, and only on this node. It gets one in any case. */
+	if (work->created != NULL && GetConfigOption("createrole_self_grant", true, false) != NULL)
+	{
+		work->settings = NewGUCNestLevel();
+		(void) set_config_option("createrole_self_grant", "", PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE,
+								 true, 0, false);
+	}
 	if (work->elevated)
 		work->elevation = kluster_elevate();
 	return planned;
@@ -188,6 +196,8 @@ kluster_end_role_statement(const KlusterRoleStatement *work)
 
 	if (work->elevated)
 		kluster_end_elevation(&work->elevation);
+	if (work->settings != 0)
+		AtEOXact_GUC(true, work->settings);
 	if (work->created == NULL)
 		return;
 	CommandCounterIncrement();

@@ -23,6 +23,7 @@ typedef struct KlusterRoleStatement
 {
 	const char *created;
 	List *memberships;
+	int settings; /* the nesting level of changed settings; 0: none */
 	bool elevated;
 	KlusterElevation elevation;
 } KlusterRoleStatement;

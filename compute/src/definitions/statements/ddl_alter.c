@@ -668,10 +668,36 @@ prepare_detach(Oid relid, const AlterTableCmd *command)
 		kluster_keep_foreign_keys(partition);
 }
 
+/* PostgreSQL would drop the indexes of the column, and not create them again for foreign tables. */
+static void
+check_new_expression(const Alteration *alteration, const char *column)
+{
+	ListCell *table;
+	ListCell *cell;
+
+	foreach(table, alteration->known)
+	{
+		Relation relation = relation_open(((KlusterKnown *) lfirst(table))->relid, NoLock);
+		AttrNumber number = get_attnum(RelationGetRelid(relation), column);
+
+		foreach(cell, number > 0 ? RelationGetIndexList(relation) : NIL)
+		{
+			Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+
+			if (uses_column(index, number))
+				refuse(alteration->relid, "SET EXPRESSION is not supported for a column with an index");
+			index_close(index, AccessShareLock);
+		}
+		relation_close(relation, NoLock);
+	}
+}
+
 /* Prepares a subcommand; false if PostgreSQL must not execute it. */
 static bool
 prepare_command(Alteration *alteration, AlterTableCmd *command)
 {
+	if (KLUSTER_SETS_EXPRESSION(command))
+		check_new_expression(alteration, command->name);
 	switch (command->subtype)
 	{
 		case AT_AddColumn:
@@ -699,6 +725,8 @@ prepare_command(Alteration *alteration, AlterTableCmd *command)
 			kluster_before_validation(alteration->relid, command->name);
 			return true;
 		case AT_AlterConstraint:
+			if (kluster_altered_timing(command) == NULL && !kluster_replaying())
+				refuse(alteration->relid, "ALTER CONSTRAINT can change only whether a key is deferred");
 			return !kluster_alter_foreign_key(alteration->relid, command);
 		case AT_AlterColumnType:
 			prepare_type_change(alteration, alteration->relid, command);
@@ -1019,6 +1047,9 @@ kluster_alter_table(Oid relid, AlterTableStmt *statement, const char *source, Kl
 		kluster_keep_owner_of_indexes(relid);
 	kluster_pass_on_protection(relid, statement->cmds);
 	finish(&alteration);
+	foreach(cell, statement->cmds)
+		if (KLUSTER_SETS_EXPRESSION(lfirst_node(AlterTableCmd, cell)))
+			kluster_check_generated_values(alteration.known, lfirst_node(AlterTableCmd, cell)->name);
 	if (later->cmds != NIL)
 		execute((Node *) later);
 }

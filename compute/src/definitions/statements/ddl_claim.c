@@ -204,7 +204,7 @@ changes_children(Oid relid, const AlterTableCmd *command, bool recurses)
 		case AT_SetStorage:
 			return recurses;
 		default:
-			return false;
+			return recurses && KLUSTER_SETS_EXPRESSION(command);
 	}
 }
 
@@ -398,9 +398,9 @@ claim_relations(Claim *claim, Node *statement)
 	else if (IsA(statement, AlterSeqStmt))
 		claim_own(claim, castNode(AlterSeqStmt, statement)->sequence, ShareRowExclusiveLock, false);
 	else if (IsA(statement, RefreshMatViewStmt))
-		claim_own(claim, castNode(RefreshMatViewStmt, statement)->relation,
-				  castNode(RefreshMatViewStmt, statement)->concurrent ? ExclusiveLock : AccessExclusiveLock,
-				  false);
+		claim_table(claim, castNode(RefreshMatViewStmt, statement)->relation,
+					castNode(RefreshMatViewStmt, statement)->concurrent ? ExclusiveLock : AccessExclusiveLock,
+					false, KLUSTER_MAINTAIN);
 	else if (IsA(statement, CreateTrigStmt))
 		claim_table(claim, castNode(CreateTrigStmt, statement)->relation, ShareRowExclusiveLock, false,
 					ACL_TRIGGER);

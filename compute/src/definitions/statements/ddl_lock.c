@@ -16,6 +16,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/compat.h"
 #include "base/ddl_settings.h"
 #include "cluster/locks/table_locks.h"
 #include "cluster/members/members.h"
@@ -50,14 +51,8 @@ check_mode(LOCKMODE mode)
 static void
 check_allowed(Oid relid, const Locking *locking)
 {
-	AclMode rights = ACL_UPDATE | ACL_DELETE | ACL_TRUNCATE;
-	AclResult result;
+	AclResult result = pg_class_aclcheck(relid, locking->user, kluster_lock_privileges(locking->mode));
 
-	if (locking->mode == AccessShareLock)
-		rights = ACL_SELECT;
-	else if (locking->mode == RowExclusiveLock)
-		rights |= ACL_INSERT;
-	result = pg_class_aclcheck(relid, locking->user, rights);
 	if (result != ACLCHECK_OK)
 		aclcheck_error(result, get_rel_relkind(relid) == RELKIND_VIEW ? OBJECT_VIEW : OBJECT_TABLE,
 					   get_rel_name(relid));

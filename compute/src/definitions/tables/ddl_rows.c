@@ -12,7 +12,9 @@
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_inherits.h"
+#include "catalog/pg_type.h"
 #include "nodes/makefuncs.h"
+#include "rewrite/rewriteHandler.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/inval.h"
@@ -261,6 +263,51 @@ kluster_check_rows(const List *known)
 
 	foreach(cell, known)
 		check_table(lfirst(cell));
+}
+
+static Expr *
+as_record(Node *value)
+{
+	RowExpr *row = makeNode(RowExpr);
+
+	row->args = list_make1(value);
+	row->colnames = list_make1(makeString("value"));
+	row->row_typeid = RECORDOID;
+	row->location = -1;
+	return (Expr *) row;
+}
+
+/* Compares bytes, because a type need not have an equality. */
+static Expr *
+has_generated_value(Oid relid, const char *name)
+{
+	Relation table = relation_open(relid, NoLock);
+	Form_pg_attribute column = TupleDescAttr(RelationGetDescr(table), get_attnum(relid, name) - 1);
+	Var *stored = makeVar(1, column->attnum, column->atttypid, column->atttypmod, column->attcollation, 0);
+	List *both =
+		list_make2(as_record((Node *) stored), as_record(build_column_default(table, column->attnum)));
+
+	relation_close(table, NoLock);
+	return (Expr *) makeFuncExpr(F_RECORD_IMAGE_EQ, BOOLOID, both, InvalidOid, InvalidOid,
+								 COERCE_EXPLICIT_CALL);
+}
+
+void
+kluster_check_generated_values(const List *known, const char *column)
+{
+	const ListCell *cell;
+
+	foreach(cell, known)
+	{
+		Oid relid = ((const KlusterKnown *) lfirst(cell))->relid;
+
+		if (kluster_violates(relid, kluster_with_whole_oid(has_generated_value(relid, column), relid)))
+			ereport(ERROR,
+					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					 errmsg("SET EXPRESSION cannot change the stored values of column \"%s\" of table \"%s\"",
+							column, get_rel_name(relid)),
+					 errhint("Drop the column, and add it with the new expression.")));
+	}
 }
 
 /* Do all rows of this partition, at any depth, belong there? */

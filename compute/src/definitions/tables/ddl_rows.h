@@ -52,6 +52,9 @@ extern List *kluster_known_of_rows(Oid relid);
  */
 extern void kluster_check_rows(const List *known);
 
+/* After SET EXPRESSION, for which PostgreSQL rewrites no foreign table. Refuses it unless the rows have the new values. */
+extern void kluster_check_generated_values(const List *known, const char *column);
+
 /* Checks that the default partition has no rows that belong to the new partition `created`. */
 extern void kluster_check_default_partition(Oid parent, Oid created);
 

@@ -171,6 +171,8 @@ flags_of(PlannerInfo *root, const KlusterSelect *select, const KlusterRoute *rou
 	RelOptInfo *rel = select->from;
 	int flags = bms_is_member(rel->relid, root->all_result_relids) ? KLUSTER_LOCKS_FOR_CHANGE : 0;
 
+	if (root->parse->commandType == CMD_MERGE)
+		flags |= KLUSTER_LOCKS_FOR_MERGE;
 	if (changes_meanwhile(root))
 		flags |= KLUSTER_LOCKS_IN_TURN;
 	if (kluster_plans_cursor)

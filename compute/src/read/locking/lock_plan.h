@@ -35,8 +35,9 @@ typedef enum KlusterLockFlag
 	KLUSTER_LOCKS_BY_KEY_ALONE = 64,   /* ... and no other condition */
 	KLUSTER_LOCKS_AT_ONCE = 128,	   /* that row is needed for sure, so the scan tries to lock it */
 	KLUSTER_LOCKS_FOR_CURSOR = 256,
-	KLUSTER_LOCKS_IN_TURN =
-		512 /* the statement can change rows between the scan and their turn, and then skips them */
+	/* The statement can change rows between the scan and their turn, and then skips them. */
+	KLUSTER_LOCKS_IN_TURN = 512,
+	KLUSTER_LOCKS_FOR_MERGE = 1024 /* also one within WITH */
 } KlusterLockFlag;
 
 /* For a scan that locks all rows that it reads (kluster_locks_later()); NULL for others. */

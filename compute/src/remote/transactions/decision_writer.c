@@ -93,6 +93,7 @@ kluster_decision_writer_main(Datum argument)
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
 	BackgroundWorkerUnblockSignals();
 	BackgroundWorkerInitializeConnection(NULL, NULL, 0);
+	kluster_lift_transaction_timeout();
 	connection = kluster_cached_connection(KLUSTER_METADATA, 0);
 	connection->patience = PATIENCE;
 	before_shmem_exit(resign, (Datum) 0);
