@@ -164,10 +164,10 @@ describe('two compute nodes', () => {
     await expectTree(admin, tree);
     const reading = c.run('TABLE one');
     await expectTree(admin, [...tree, `    c | table lock | ${otherName} | public.one`]);
-    expect([await blockersOf(admin, b.pid), await blockersOf(a.client, c.pid)]).toEqual([
-      [a.number],
-      [b.number],
-    ]);
+    // A session counts as waiting for another node only after the time of a usual answer.
+    await expect
+      .poll(async () => [await blockersOf(admin, b.pid), await blockersOf(a.client, c.pid)])
+      .toEqual([[a.number], [b.number]]);
     await a.run('COMMIT');
     expect([await altering, await reading]).toEqual(['done', 'done']);
   });
