@@ -20,6 +20,7 @@ import { variedRoles, variedSchema } from '../../support/import/varied-schema.ts
 import { commonObjects } from '../../support/lifetime/column-types.ts';
 import { computedIndexes } from '../../support/lifetime/indexes.ts';
 import { commonTables, family, layouts, TableMaker } from '../../support/lifetime/tables.ts';
+import { withoutShard } from '../../support/lifetime/twins.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 
 let node: ComputeNode;
@@ -216,7 +217,7 @@ describe('the definitions of an import', { timeout: 480_000 }, () => {
   it('equal the generated ones of the lifetime test', async () => {
     const address = await source.addDatabase('generated');
     const maker = new TableMaker(new Random(7));
-    const plain = (text: string) => source.query(text.replace(/ WITH \(shard = \w+\)$/u, ''), 'generated');
+    const plain = (text: string) => source.query(withoutShard(text), 'generated');
     for (const text of [...commonObjects, ...commonTables, ...family(1)]) await plain(text);
     const tables = [...layouts, ...layouts].map((layout) => ({ layout, table: maker.table(5) }));
     for (const [place, { layout, table }] of tables.entries()) {
