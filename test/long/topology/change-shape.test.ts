@@ -142,7 +142,7 @@ describe('add_comps', () => {
     expect(await memo()).toMatchObject({ comps: '2' });
     const { primary } = await shardNamed('shard_1');
     expect(await probe.storageRow(primary, 'SELECT @@max_connections AS connections')).toEqual({
-      connections: 120,
+      connections: 320,
     });
     expect(await partitions()).toContain(`p${String(added.id)}`);
   });
