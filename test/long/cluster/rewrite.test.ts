@@ -138,7 +138,7 @@ it('rebuilds indexes of an earlier version, and repairs what a program has writt
   const [client, paras] = [await cluster.session(), { cluster_id: String(cluster.id) }];
   await cluster.create('aged');
   await probe.change(
-    "INSERT INTO kluster_all_ddl_progress VALUES (?, 999, 0, NOW() - INTERVAL 1 DAY, '1.3')",
+    "INSERT INTO kluster_all_ddl_progress (cluster_id, comp_id, op_id, seen, extension_version) VALUES (?, 999, 0, NOW() - INTERVAL 1 DAY, '1.3')",
     [cluster.id],
   );
   await client.query('CREATE INDEX ON aged (md5(code))');
