@@ -41,10 +41,8 @@ async function openTransactions(): Promise<number> {
   let count = 0;
   for (const shard of [1, 2] as const) {
     count += await onShard(shard, async (mysql) => {
-      const [row] = await mysql.query(
-        'SELECT COUNT(*) AS found FROM information_schema.INNODB_TRX WHERE trx_mysql_thread_id > 0',
-      );
-      return (row === undefined ? 0 : numberOf(row, 'found')) + (await preparedBranches(mysql)).length;
+      const open = 'SELECT 1 FROM information_schema.INNODB_TRX WHERE trx_mysql_thread_id > 0';
+      return (await mysql.query(open)).length + (await preparedBranches(mysql)).length;
     });
   }
   return count;
@@ -194,10 +192,8 @@ describe('isolation', () => {
   it('SERIALIZABLE refuses write skew', async () => {
     const other = await node.session();
     await session.query("INSERT INTO one VALUES (1, 'on duty'), (2, 'on duty')");
-    for (const doctor of [session, other]) {
-      await doctor.query('BEGIN ISOLATION LEVEL SERIALIZABLE');
-      await doctor.query("SELECT count(*) FROM one WHERE note = 'on duty'");
-    }
+    for (const doctor of [session, other])
+      await doctor.query("BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM one WHERE note = 'on duty'");
     const leave = async (doctor: Client, id: number): Promise<string> => {
       try {
         await doctor.query("UPDATE one SET note = 'away' WHERE id = $1", [id]);
@@ -296,8 +292,7 @@ describe('interruptions', () => {
     const { rows } = await session.query<{ pid: number }>('SELECT pg_backend_pid() AS pid');
     const sleeping = session.query(slow).catch((error: unknown) => error);
     const other = await node.session();
-    const asleep =
-      "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep' AND INFO LIKE 'SELECT SLEEP(60)%'";
+    const asleep = "SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT SLEEP(60)%'";
     await expect.poll(() => onShard(1, (mysql) => mysql.query(asleep))).toHaveLength(1);
     await other.query('SELECT pg_cancel_backend($1)', [rows[0]?.pid]);
     expect(await sleeping).toMatchObject({ code: '57014' });
