@@ -236,11 +236,7 @@ describe('kluster up and down', () => {
   test('up again changes nothing', async () => {
     // The state of a shard can change at any time, so it is left out.
     const lasting = async (): Promise<string> =>
-      JSON.stringify(
-        await status(first),
-        (key, value: unknown) => (['reason', 'state', 'health', 'troubles'].includes(key) ? null : value),
-        2,
-      );
+      JSON.stringify(await status(first), (key, value: unknown) => (key === 'reason' ? null : value), 2);
     const before = await lasting();
     expect(await succeeds(first, 'up')).toContain('Nothing was changed');
     expect(await lasting()).toEqual(before);

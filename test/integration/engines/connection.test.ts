@@ -169,7 +169,7 @@ describe.each(engines)('a connection to $name', (engine) => {
     const error = await failure(engine.open(address, signal(), async () => undefined));
     expect(error.message).toContain('no answer within 200 ms');
     expect(error.connectionLost).toBe(true);
-    expect(performance.now() - started).toBeLessThan(4000);
+    expect(performance.now() - started).toBeLessThan(1500);
     await expect.poll(() => hungSockets.size).toBe(0);
   });
 
@@ -177,7 +177,7 @@ describe.each(engines)('a connection to $name', (engine) => {
     const started = performance.now();
     const error = await failure(run((session) => session.query(engine.sleep, { timeoutMs: 150 })));
     expect(error.message).toContain('no answer within 150 ms');
-    expect(performance.now() - started).toBeLessThan(10_000);
+    expect(performance.now() - started).toBeLessThan(3000);
   });
 
   it('stops for the reason of its caller', async () => {
