@@ -6,6 +6,7 @@ import {
   placements,
   raceForGlobalValues,
   raceForOrphans,
+  raceOfCounters,
   raceOfNumbers,
   runAllRaces,
 } from '../../support/schedules/races.ts';
@@ -37,3 +38,12 @@ describe.for(placements)('%s', { timeout: 360_000 + 2000 * rounds }, (placement)
     });
   });
 });
+
+it(
+  'locks a parent FOR UPDATE without a deadlock, although new children often come first',
+  { timeout: 2000 * rounds },
+  async () => {
+    const track = await openTrack(nodes, { placement: 'one shard', key: 'id', action: 'restrict' });
+    await raceOfCounters(track, { level: 'read committed', rounds }, 3, 3);
+  },
+);

@@ -14,7 +14,7 @@ export interface Course {
   readonly placement: (typeof placements)[number];
   /** The key of the parent to which children refer: its primary key or a unique one. */
   readonly key: 'id' | 'code';
-  readonly action: 'no action' | 'cascade';
+  readonly action: 'no action' | 'restrict' | 'cascade';
 }
 
 export interface Track extends Course {
@@ -163,14 +163,14 @@ async function raceOfIncrements(track: Track, heat: Heat): Promise<void> {
     .toEqual({ sum: counted, missed: 0 });
 }
 
-/** Each transaction inserts a child, and counts it in one of ten parents. `lockers`: so many sessions lock the parent first. */
-async function raceOfCounters(track: Track, heat: Heat, lockers: number): Promise<void> {
-  await prepare(track, heat, 10);
+/** Each transaction inserts a child, and counts it in one of the parents. `lockers`: so many sessions lock the parent first. */
+export async function raceOfCounters(track: Track, heat: Heat, lockers: number, parents = 10): Promise<void> {
+  await prepare(track, heat, parents);
   // With a snapshot, FOR UPDATE cannot give its row back when a child comes between its two locks.
   const failures = new Failures(heat, ...(lockers > 0 && heat.level !== 'read committed' ? ['40P01'] : []));
   let counted = 0;
   await freely(track, heat, async (session, index, round) => {
-    const parent = below(10);
+    const parent = below(parents);
     const where = `WHERE ${track.key} = ${parent}`;
     const lock = index < lockers ? `SELECT FROM parent ${where} FOR UPDATE; ` : '';
     const rows = await failures.run(
