@@ -39,7 +39,6 @@ export async function benchClone(options: BenchOptions): Promise<Result> {
       shards: '1',
       nodes: '3',
       comps: '1',
-      dbcfg: '1',
     });
     const management = await managementOf(installation);
     const bench = { installation, management };

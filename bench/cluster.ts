@@ -73,7 +73,6 @@ async function measureShape(installation: BenchInstallation, shape: Shape, into:
     shards: '1',
     nodes: String(shape.nodes),
     comps: '1',
-    dbcfg: '1',
   });
   add(into, `create ${shape.name}`, new Map([['whole', created.wallMs], ...phaseTimes(created.job)]));
   const id = created.job.attachment?.['cluster_id'];

@@ -1,6 +1,6 @@
 import { lookupRate, measureLookups } from './distributed/lookups.ts';
-import { figureOf, ratioToPeer, resultOf } from './distributed/part.ts';
-import { withServers } from './distributed/servers.ts';
+import { figureOf, ratioToPeer, resultOf, type Part } from './distributed/part.ts';
+import { names, withServers } from './distributed/servers.ts';
 import { measureTpcc, orderRate } from './distributed/tpcc.ts';
 import { tpchQueries } from './distributed/tpch-sources.ts';
 import { measureTpch, tpchMean } from './distributed/tpch.ts';
@@ -42,10 +42,15 @@ export async function benchDistributed(options: BenchOptions): Promise<Result> {
       peer === undefined
         ? `${tpcc.cell(kluster)} tpmC in TPC-C`
         : `TPC-C ${shown(orders)} and lookups ${shown(keys)} times as fast as ${peer.title}`;
+    const besidePlain = ({ figures }: Part, what: string): string =>
+      `${shown(figures[figureOf(what, kluster.name)])}, one PostgreSQL ${shown(figures[figureOf(what, names.postgres)])}`;
+    const losses =
+      `TPC-C, tpmC: ${besidePlain(tpcc, orderRate)}. Lookups a second: ${besidePlain(lookups, lookupRate)}. Transfers over two shards keep ${transfers.cell(kluster)} of the rate on one` +
+      (peer?.kind === 'citus' ? `, with Citus ${transfers.cell(peer)}` : '');
     return {
       ...resultOf('distributed', servers, [tpcc, tpch, lookups, transfers]),
       details: tpch.details,
-      headline: `${rates}; TPC-H takes ${shown(tpch.figures[figureOf(tpchMean, kluster.name)])} times as long as on PostgreSQL`,
+      headline: `${rates}; TPC-H takes ${shown(tpch.figures[figureOf(tpchMean, kluster.name)])} times as long as on PostgreSQL. ${losses}`,
     };
   });
 }

@@ -80,7 +80,11 @@ export async function benchEveryday(options: BenchOptions): Promise<Result> {
     await Promise.all([sessions.kluster.end(), sessions.postgres.end()]);
     await servers.stop();
     report('everyday', figures, targets);
-    return { table: tableOf(measured), method: methodOf(figures, plan) };
+    return {
+      table: tableOf(measured),
+      method: methodOf(figures, plan),
+      headline: `${shown(figures[names.mean])} times as long as on PostgreSQL, in the geometric mean, on ${shown(plan.rows)} rows`,
+    };
   });
 }
 

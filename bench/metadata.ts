@@ -75,7 +75,6 @@ export async function benchMetadata({ rounds = defaultRounds, quick }: BenchOpti
       shards: '2',
       nodes: '1',
       comps: '1',
-      dbcfg: '1',
       computer_user: login.user,
       computer_password: login.password,
     });

@@ -48,7 +48,11 @@ export async function benchMigrations(options: BenchOptions): Promise<Result> {
     }
     await plain.stop();
     report('migrations', medians(seen), targetsOf(counts));
-    return { table: tableOf(medians(seen), counts), method: methodOf(seen, counts) };
+    return {
+      table: tableOf(medians(seen), counts),
+      method: methodOf(seen, counts),
+      headline: headlineOf(medians(seen), Math.max(...counts)),
+    };
   });
 }
 
@@ -142,6 +146,15 @@ function tableOf(figures: Figures, counts: readonly number[]): Result['table'] {
       }),
     ]),
   ];
+}
+
+function headlineOf(figures: Figures, rows: number): string {
+  const ms = (subject: string, kind: string): string =>
+    `${shown(figures[nameOf(subject, rows, `\`int\` to \`bigint\`, ${kind}`)])} ms`;
+  return (
+    `${ms('Kluster', 'time')} for ${shown(rows)} rows, PostgreSQL ${ms('PostgreSQL', 'time')}; ` +
+    `writes wait ${ms('Kluster', 'wait')}, on PostgreSQL ${ms('PostgreSQL', 'wait')}`
+  );
 }
 
 function methodOf(seen: readonly Figures[], counts: readonly number[]): string {

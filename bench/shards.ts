@@ -16,7 +16,8 @@ import { report, type Figures } from './support/targets.ts';
 import { withWorkspace } from './support/workspace.ts';
 
 /** The same rows and clients on clusters with more and more shards, each of which has the same share of a core. */
-const counts = [1, 2, 4];
+const most = 4;
+const counts = [1, 2, most];
 /** Four shards leave enough of two cores to the compute node and the clients. */
 const cores = 0.1;
 /** All rows fit into one shard's cache. */
@@ -135,6 +136,7 @@ export function benchShards({ rounds = 3, quick }: BenchOptions): Promise<Result
         ]),
       ],
       method: `${roundsOf(rounds)} of ${String(seconds.lookups)} s for lookups and ${String(seconds.orders)} s for TPC-C; ${String(cores)} cores for each shard.`,
+      headline: `${String(most)} shards with a CPU quota each run TPC-C ${shown(figures[growthOf(orderRate, most)])} times as fast as one`,
       faults: faults.flat(),
     };
   });

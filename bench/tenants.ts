@@ -30,6 +30,7 @@ export const benchTenants = ({ peer, quick, rounds = quick ? 1 : 3 }: BenchOptio
         parts.push(await globalKeyPart(servers, shards, rounds, size));
       return {
         ...resultOf('tenants', servers, parts),
+        headline: headlineOf(servers, medians(seen)),
         method:
           `${roundsOf(rounds)}; ${shown(size.tenants * rowsOfTenant)} rows of ${shown(size.tenants)} tenants ` +
           `in ${String(partitions)} partitions.`,
@@ -37,6 +38,18 @@ export const benchTenants = ({ peer, quick, rounds = quick ? 1 : 3 }: BenchOptio
     },
     computeNodes,
   );
+
+function headlineOf({ kluster, peer }: Servers, figures: Figures): string {
+  const of = (title: string): string =>
+    peer === undefined
+      ? `${shown(figures[figureOf(title, kluster.name)])} ms`
+      : `${shown(figures[ratioToPeer(title)])} times`;
+  return (
+    `without the distribution column, a lookup takes ${of('a row by an index, without the tenant')}` +
+    (peer === undefined ? '' : ` as long as on ${peer.title}`) +
+    `; a cascade ${of('delete a tenant by cascade')}, and a new column ${of('add a column')}`
+  );
+}
 
 async function measureRound({ all, kluster, peer }: Servers, size: Size, round: number): Promise<Figures> {
   const schemas: Schema[] = [];

@@ -79,7 +79,7 @@ function measure(
       machines,
       mysqlDirectory,
     });
-    const shape = { ha_mode: haMode, shards: String(shards), nodes: '3', comps: '1', dbcfg: '1' };
+    const shape = { ha_mode: haMode, shards: String(shards), nodes: '3', comps: '1' };
     await installation.run('create_cluster', { ...shape, computer_password: login.password });
     await install(versions.newer);
     return underLoad(installation);

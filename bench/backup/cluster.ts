@@ -11,7 +11,7 @@ export async function createCluster(
   haMode: 'rbr' | 'mgr' | 'no_rep',
   nodes: number,
 ): Promise<void> {
-  const shape = { ha_mode: haMode, shards: '1', nodes: String(nodes), comps: '1', dbcfg: '1' };
+  const shape = { ha_mode: haMode, shards: '1', nodes: String(nodes), comps: '1' };
   await installation.run('create_cluster', shape);
 }
 

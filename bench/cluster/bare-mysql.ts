@@ -42,7 +42,7 @@ export class BareMysql implements BareServer {
       logdir: directory,
       walLogDir: directory,
       serverId: index + 1,
-      profile: 'small',
+      profile: 'normal',
       labels: {},
       sealedAccounts: '',
       ...changes.spec,

@@ -34,7 +34,7 @@ export class BarePostgres implements BareServer {
       hostaddr: input.hostaddr,
       port: 48_000,
       datadir: directory,
-      profile: 'small',
+      profile: 'normal',
       labels: {},
       sealedAccounts: '',
     };

@@ -57,7 +57,6 @@ export class BenchCluster {
       shards: '1',
       nodes: String(nodesOfShard),
       comps: '1',
-      dbcfg: '1',
       install_proxysql: '1',
       storage_iplists: [...storage],
       computer_iplists: [computer],

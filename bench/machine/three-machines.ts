@@ -18,7 +18,6 @@ export class ThreeMachines extends JoinedMachines {
       shards: '1',
       nodes: '3',
       comps: '3',
-      dbcfg: '1',
       computer_user: login.user,
       computer_password: login.password,
     });

@@ -31,7 +31,7 @@ export class BusyFleet extends JoinedMachines {
 
   static async start(directory: string, network: MachineNetwork): Promise<BusyFleet> {
     const fleet = new BusyFleet(await joinMachines(directory, network));
-    const shape = { ha_mode: 'rbr', shards: '1', nodes: '3', comps: '3', dbcfg: '1' };
+    const shape = { ha_mode: 'rbr', shards: '1', nodes: '3', comps: '3' };
     for (let count = 0; count < clusters; count += 1)
       await fleet.run('create_cluster', {
         ...shape,

@@ -20,8 +20,7 @@ export async function startByHand(
     hostaddr,
   };
   await mkdir(directory);
-  const make = (index: number) =>
-    new BareMysql(input, directory, index, { spec: { profile: 'normal' }, defaultOptions });
+  const make = (index: number) => new BareMysql(input, directory, index, { defaultOptions });
   const [primary, ...replicas] = [make(0), make(1), make(2)] as const;
   const servers = [primary, ...replicas];
   await Promise.all(servers.map((server) => server.initialise()));

@@ -47,7 +47,7 @@ export const loadRefusal = (foreignCores: number): string | undefined =>
 export async function writeResult(root: string, result: Result, run: Run): Promise<string | undefined> {
   const [name = ''] = run.words;
   const section = sectionOf(result, run);
-  const refusal = section.includes(notMeasured)
+  const refusal = `${section}${result.headline ?? ''}`.includes(notMeasured)
     ? 'a figure was not measured. The messages above say why'
     : loadRefusal(run.foreignCores);
   if (refusal !== undefined) return refusal;
