@@ -6,8 +6,10 @@ import { quoteOption } from '../../base/engines/mysql/session/quote.ts';
 import { raiseVariable } from '../../base/engines/mysql/variables/variables.ts';
 import { type SqlSession, textOf } from '../../base/engines/sql.ts';
 import { fleetSize } from '../catalog/inspection.ts';
+import { raiseMetadataMemory } from '../catalog/nodes/node-sizes.ts';
 import { type MysqlServer, machineRoomOf, metadataServers, onServer } from '../ha/observe/mysql-servers.ts';
 import type { Services } from '../jobs/services.ts';
+import { nodeSizing } from '../missions/placing/sizing.ts';
 import type { TermContext } from './feature.ts';
 import { repeatOnChanges } from './repeat-in-term.ts';
 
@@ -49,6 +51,9 @@ async function enlarge(
     throw new KlusterError('agent_unreachable', `the memory of ${server.hostaddr} is unknown`);
   const wanted = metadataVariables(fleet, machine.totalMemoryMb);
   if (wanted === null) return;
+  const poolMb = wanted.innodb_buffer_pool_size / 2 ** 20;
+  const { memoryMb } = nodeSizing({ dbcfg: true, comps: 1, innodb_size: poolMb }).storage;
+  await services.catalog.database.write((sql) => raiseMetadataMemory(sql, server, memoryMb), signal);
   await onServer(services, server, signal, async ({ session }) => {
     const { replica_parallel_workers: appliers, ...sizes } = wanted;
     for (const [name, value] of Object.entries(sizes)) await raiseVariable(session, name, value);

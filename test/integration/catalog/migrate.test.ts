@@ -50,6 +50,12 @@ async function failure(promise: Promise<unknown>): Promise<string> {
   return `${error.kind}: ${error.message}`;
 }
 
+async function migrateBelow(limit: number): Promise<void> {
+  const earlier = (await readMigrations(defaultMigrationsDirectory())).filter(({ number }) => number < limit);
+  const texts = earlier.map(({ name, statements }) => [name, statements.join('\n-- next\n')] as const);
+  await migrate(database, { directory: await files(Object.fromEntries(texts)) });
+}
+
 const twoTables = {
   '0001_first.sql': 'CREATE TABLE a (id int PRIMARY KEY)\n-- next\nCREATE TABLE b (id int PRIMARY KEY)\n',
 };
@@ -73,9 +79,7 @@ describe('migrate', () => {
   });
 
   it('converts the rows that XPanel has written into columns of unsuitable types', async () => {
-    const earlier = (await readMigrations(defaultMigrationsDirectory())).filter(({ number }) => number < 44);
-    const texts = earlier.map(({ name, statements }) => [name, statements.join('\n-- next\n')] as const);
-    await migrate(database, { directory: await files(Object.fromEntries(texts)) });
+    await migrateBelow(44);
     await database.administer(async (session) => {
       // IGNORE changes values as XPanel's sessions do, which are not strict.
       await session.query(
@@ -97,6 +101,24 @@ describe('migrate', () => {
         { label: 'offline' },
       ]);
     });
+  });
+
+  it('raises the reserved memory of nodes with the default buffer pool, and of no others', async () => {
+    await migrateBelow(51);
+    await database.administer(async (session) => {
+      await session.query('SET foreign_key_checks = OFF');
+      await session.query(
+        'INSERT IGNORE INTO shard_nodes (id, port, innodb_buffer_pool_MB) VALUES (1, 1, 0), (2, 2, 128), (3, 3, 0)',
+      );
+      await session.query(`INSERT INTO kluster_instances (instance_id, engine, machine_id, memory_mb, shard_node_id)
+        VALUES ('a', 'mysql', 1, 578, 1), ('b', 'mysql', 1, 578, 2), ('c', 'mysql', 1, 232, 3)`);
+      await session.query('SET foreign_key_checks = ON');
+    });
+    await migrate(database);
+    const rows = await database.administer((session) =>
+      session.rows('SELECT memory_mb FROM kluster_instances ORDER BY instance_id'),
+    );
+    expect(rows.map((row) => row['memory_mb'])).toEqual([962, 578, 232]);
   });
 
   it('applies only new files', async () => {

@@ -118,6 +118,10 @@ it('the metadata servers grow with the catalog while they run, and the doctor sa
         ),
       ).toEqual([{ pool: 128, redo: 128, appliers: role === 'source' ? 0 : 4 }]);
     }, 120_000);
+  expect(await probe.rows('SELECT memory_mb FROM kluster_instances WHERE meta_node_id IS NOT NULL')).toEqual([
+    { memory_mb: 328 },
+    { memory_mb: 328 },
+  ]);
   await eventually(() => probe.change('SET GLOBAL innodb_buffer_pool_size = 67108864'));
   await eventually(async () => {
     expect(

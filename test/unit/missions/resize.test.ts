@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { mysqlSizes } from '../../../src/base/engines/mysql/profile.ts';
 import { sizeWithoutRestart } from '../../../src/base/engines/mysql/variables/buffer-pool.ts';
 import {
   clusterSettings,
@@ -51,6 +52,14 @@ describe('the size of a buffer pool without a restart', () => {
 });
 
 describe('the sizes that follow', () => {
+  it('reserves the pool and the redo log that a node gets by default, and room for its data', () => {
+    const sizes = mysqlSizes({ profile: 'normal' });
+    const { memoryMb, diskMb } = nodeSizing({ comps: 1, dataMb: 700 }).storage;
+    expect(memoryMb).toBe(450 + sizes.innodb_buffer_pool_size / mb);
+    expect(diskMb).toBeGreaterThan(700 + sizes.innodb_redo_log_capacity / mb);
+    expect(nodeSizing({ comps: 1, dataMb: 700, data_storage_MB: 5000 }).storage.diskMb).toBe(5000);
+  });
+
   it('gives shards enough connections for many compute nodes with the default limit', () => {
     expect(nodeSizing({ comps: 2 }).storage.maxConnections).toBe(2360);
     expect(nodeSizing({ comps: 3 }).storage.maxConnections).toBe(3530);

@@ -81,7 +81,7 @@ export const parameterTitles: Readonly<Record<string, ParameterTitle>> = {
   ],
   rocksdb_block_cache_size_M: ['RocksDB cache', 'RocksDB 缓存', '不起作用：MySQL 没有 RocksDB。'],
   mysql_version: ['MySQL version', 'MySQL 版本', '例如 8.4 或 9.7.4。默认：各机器共有的最新版本。'],
-  dbcfg: ['Small memory', '小内存模式', '每个存储节点最多使用 250 MiB。默认：否。'],
+  dbcfg: ['Small memory', '小内存模式', '未设置缓冲池大小时，每个存储节点约使用 250 MiB。默认：否。'],
   fullsync_level: ['Replicas that a commit waits for', '提交等待的副本数', '用于半同步复制。默认：1。'],
   storage_iplists: ['Machines for storage nodes', '存储节点所在的机器', '默认：所有可用的存储机器。'],
   computer_iplists: ['Machines for compute nodes', '计算节点所在的机器', '默认：所有可用的计算机器。'],

@@ -1,7 +1,7 @@
 import { preparedStatements } from '../../core/limits.ts';
 import type { MysqlInstanceSpec } from './spec.ts';
 
-const defaultBufferPoolMb = { normal: 512, small: 32 } as const;
+export const defaultBufferPoolMb = { normal: 512, small: 32 } as const;
 export const defaultRedoMb = { normal: 1024, small: 64 } as const;
 export const defaultMaxConnections = { normal: 1000, small: 200 } as const;
 
@@ -97,6 +97,15 @@ export function mysqlSizes({ profile, bufferPoolMb, redoMb, maxConnections }: Si
     max_prepared_stmt_count: preparedStatements(connections),
   };
 }
+
+/** For a server on a copy beside the node. Placement has reserved neither its memory nor its redo log. */
+export const sizesBesideNode = ({
+  profile,
+  bufferPoolMb,
+}: Sized): { bufferPoolMb: number; redoMb: number } => ({
+  bufferPoolMb: Math.min(bufferPoolMb ?? defaultBufferPoolMb[profile], defaultBufferPoolMb.normal),
+  redoMb: Math.min(defaultRedoMb[profile], 128),
+});
 
 /** Settings that determine the memory of a storage node. */
 export function profileOptions(

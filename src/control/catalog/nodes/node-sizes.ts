@@ -1,10 +1,20 @@
 import type { ClusterId, ComputeNodeId, InstanceId, StorageNodeId } from '../../../base/core/ids.ts';
+import type { HostPort } from '../../../base/core/model.ts';
 import { numberOf, type Sql } from '../database/sql.ts';
 
 /** The sizes of nodes in the catalog. Placement reads the memory, and consoles the other columns. */
 
 export async function setMemory(sql: Sql, instance: InstanceId, memoryMb: number): Promise<void> {
   await sql.execute('UPDATE kluster_instances SET memory_mb = ? WHERE instance_id = ?', [memoryMb, instance]);
+}
+
+/** Never lowers it. A metadata server without an agent has no reservation. */
+export async function raiseMetadataMemory(sql: Sql, at: HostPort, memoryMb: number): Promise<void> {
+  await sql.execute(
+    `UPDATE kluster_instances instance JOIN meta_db_nodes node ON node.id = instance.meta_node_id
+        SET instance.memory_mb = GREATEST(instance.memory_mb, ?) WHERE node.hostaddr = ? AND node.port = ?`,
+    [memoryMb, at.hostaddr, at.port],
+  );
 }
 
 export async function setBufferPool(sql: Sql, id: StorageNodeId, sizeMb: number): Promise<void> {

@@ -97,13 +97,13 @@ export async function prepareMetadataNodes(
       {
         name,
         hosts: found.hosts,
+        demand: metadataSizing.storage,
         architecture,
         version: await services.catalog.database.read(metadataVersion, signal),
       },
     ],
     nodes: paras.nodes,
     addresses: paras.storage_iplists,
-    demand: metadataSizing.storage,
   });
   if (found.hosts.length + nodes.length === 2)
     await context.note(

@@ -7,6 +7,7 @@ import type { Services } from '../../jobs/services.ts';
 import { requireWholeCluster, type ShapeRules } from '../clusters/admit-change.ts';
 import type { Context } from '../clusters/orders.ts';
 import { placeMoreNodes } from '../placing/place-more-nodes.ts';
+import { shardDataMb } from '../nodes/disk-use.ts';
 import { shardVersion, shardArchitecture } from '../nodes/node-versions.ts';
 import { readShard } from '../nodes/shard-now.ts';
 import { nodeSizing } from '../placing/sizing.ts';
@@ -100,11 +101,12 @@ export async function prepareAddNodes(context: Context, paras: AddNodesParas): P
         hosts: existing.filter(({ shardId }) => shardId === id).map(({ hostaddr }) => hostaddr),
         version: await shardVersion(context, id),
         architecture: await shardArchitecture(context, id),
+        demand: nodeSizing({ ...settings, comps: comps.length, dataMb: await shardDataMb(context, id) })
+          .storage,
       })),
     ),
     nodes: paras.nodes,
     addresses: paras.storage_iplists,
-    demand: sizing.storage,
   });
   const growing: GrowingShard[] = [];
   for (const [index, shard] of chosen.entries()) {

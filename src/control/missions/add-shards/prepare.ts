@@ -45,13 +45,17 @@ function nodesToPlace(
   version?: string,
   architecture?: string,
 ): NodesToPlace {
-  const { memoryMb, diskMb } = nodeSizing({ ...settings, comps: comps.length }).storage;
+  const { memoryMb, diskMb } = nodeSizing({
+    ...settings,
+    comps: comps.length,
+    dataMb: paras.dataMb ?? 0,
+  }).storage;
   return {
     storage: {
       addresses: paras.storage_iplists,
       shards: paras.shards,
       nodesPerShard: paras.nodes,
-      demand: { memoryMb, diskMb: diskMb + (paras.dataMb ?? 0) },
+      demand: { memoryMb, diskMb },
       mysql: { like: version },
       architecture,
     },

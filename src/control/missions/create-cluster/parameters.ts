@@ -112,7 +112,7 @@ export const createClusterParas = Type.Object({
   ),
   dbcfg: Type.Optional(
     flag({
-      description: '1: storage nodes use little memory, at most 250 MiB each. Default: 0.',
+      description: '1: storage nodes use little memory, about 250 MiB each without innodb_size. Default: 0.',
       codes: { invalid: 70_005 },
       example: '1',
     }),

@@ -1,22 +1,17 @@
-import { dataBytes } from '../../../base/engines/mysql/copies/data-copies.ts';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
-import { colonAddress, type HostPort } from '../../../base/core/model.ts';
+import { colonAddress } from '../../../base/core/model.ts';
 import { architectureRefusal } from '../../../base/core/placement/architecture.ts';
 import { binaryLogs } from '../../../base/engines/mysql/replication/binary-logs.ts';
-import { EngineSqlError } from '../../../base/engines/sql-error.ts';
 import { numberOf, textOf, type SqlSession, overAllTables } from '../../../base/engines/sql.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { sourceRefusal } from './clone-source.ts';
+import { diskOf, sizeMb } from './disk-use.ts';
 import { versionForCopy } from './node-versions.ts';
 import type { NodePlace, ShardNow } from './shard-now.ts';
 
 /** What every job checks before it deletes data that a clone must bring back. */
 type Context = Pick<StepContext<Services>, 'services' | 'signal'>;
-
-const mebibyte = 2 ** 20;
-/** DDL that waits for an acknowledgement can block the question for the size, and only the rebuild ends this wait. */
-const sizeLimits = { statementTimeoutMs: 5000 };
 
 interface Copy {
   readonly source: NodePlace;
@@ -69,34 +64,23 @@ async function requireProcessor({ services, signal }: Context, copy: Copy): Prom
 /** Only a certain lack counts: a refusal may leave the shard without a replica. */
 async function lackOfRoom(
   { services, signal }: Context,
-  { access }: ShardNow,
+  now: ShardNow,
   { source, target }: Copy,
 ): Promise<string | null> {
-  const sizeMb = (node: HostPort, read: typeof dataBytes): Promise<number | null> =>
-    access.mysql(node, signal, read, sizeLimits).then(
-      (bytes) => Math.ceil(bytes / mebibyte),
-      (error: unknown) => {
-        signal.throwIfAborted();
-        if (error instanceof EngineSqlError) return null;
-        throw error;
-      },
-    );
   const agent = services.agents.of(target);
   const { datadir } = await agent.instance(target.instanceId, { signal });
-  const paths = (await agent.stats({ signal })).paths.toSorted(
-    (one, other) => other.path.length - one.path.length,
-  );
-  const diskOf = (file: string) => paths.find(({ path }) => file.startsWith(`${path}/`));
-  const disk = diskOf(datadir);
-  const neededMb = await sizeMb(source, dataBytes);
+  const { paths } = await agent.stats({ signal });
+  const disk = diskOf(paths, datadir);
+  const neededMb = await sizeMb(now, source, signal);
   if (disk === undefined || neededMb === null || neededMb <= disk.availableMb) return null;
   // Agents do not name file systems. Directories of one show the same size.
   const isOnDisk = (file: string): boolean => {
-    const { usedMb, availableMb } = diskOf(file) ?? disk;
+    const { usedMb, availableMb } = diskOf(paths, file) ?? disk;
     return Math.abs(usedMb + availableMb - disk.usedMb - disk.availableMb) <= 2;
   };
   const roomMb =
-    disk.availableMb + ((await sizeMb(target, (session) => freedBytes(session, isOnDisk))) ?? disk.usedMb);
+    disk.availableMb +
+    ((await sizeMb(now, target, signal, (session) => freedBytes(session, isOnDisk))) ?? disk.usedMb);
   if (neededMb <= roomMb) return null;
   return `the copy needs ${String(neededMb)} MiB, but ${disk.path} has at most ${String(roomMb)} MiB for it: free disk space there`;
 }

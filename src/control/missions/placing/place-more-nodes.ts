@@ -16,6 +16,8 @@ export interface GrowingShard {
   readonly version: string;
   /** Of its processors, if it is known. */
   readonly architecture: string | undefined;
+  /** Of each new node, with its copy of the data. */
+  readonly demand: NodeDemand;
 }
 
 export interface MoreNodes {
@@ -23,7 +25,6 @@ export interface MoreNodes {
   /** New nodes per shard. */
   readonly nodes: number;
   readonly addresses: readonly string[] | undefined;
-  readonly demand: NodeDemand;
 }
 
 /**
@@ -33,15 +34,15 @@ export interface MoreNodes {
  */
 export async function placeMoreNodes(
   context: StepContext<Services>,
-  { shards, nodes, addresses, demand }: MoreNodes,
+  { shards, nodes, addresses }: MoreNodes,
 ): Promise<readonly (readonly StoragePlace[])[]> {
   const found = await candidateMachines(context.services, 'storage', addresses, context.signal);
   for (const reason of found.leftOut) await context.note(`a machine is not used: ${reason}`);
   let machines: readonly Candidate[] = found.candidates;
   const placed: StoragePlace[][] = [];
-  const attempt = (candidates: readonly Candidate[]) =>
-    place<Candidate>({ storage: { machines: candidates, groups: 1, nodesPerGroup: nodes, demand } });
-  for (const { name, hosts, version, architecture } of shards) {
+  for (const { name, hosts, version, architecture, demand } of shards) {
+    const attempt = (candidates: readonly Candidate[]) =>
+      place<Candidate>({ storage: { machines: candidates, groups: 1, nodesPerGroup: nodes, demand } });
     const others = (all: readonly Candidate[]) => all.filter(({ hostaddr }) => !hosts.includes(hostaddr));
     const spread = (some: readonly Candidate[]): number => {
       const best = [attempt(others(some)), attempt(some)].find((one) => one.placed);

@@ -7,7 +7,11 @@ import {
   storageConnections,
 } from '../../../base/core/limits.ts';
 import type { CpuLimit, CpuLimitMode } from '../../../base/core/model.ts';
-import { defaultMaxConnections, defaultRedoMb } from '../../../base/engines/mysql/profile.ts';
+import {
+  defaultBufferPoolMb,
+  defaultMaxConnections,
+  defaultRedoMb,
+} from '../../../base/engines/mysql/profile.ts';
 import { postgresSizes } from '../../../base/engines/postgres/configuration.ts';
 
 /** Parameters of create_cluster, and settings of a cluster, that determine the size of nodes. */
@@ -28,6 +32,8 @@ export interface SizingParas {
   readonly cpu_limit_node?: CpuLimitMode;
   readonly data_storage_MB?: number;
   readonly log_storage_MB?: number;
+  /** The data that a new storage node gets at once. */
+  readonly dataMb?: number;
 }
 
 /** Resources of one storage node and one compute node, with their engine settings. Undefined: the default. */
@@ -52,18 +58,12 @@ export interface NodeSizing {
   };
 }
 
-/**
- * In MiB, measured on MySQL 9.7: resident memory of a server without its buffer pool, and the default size of
- * the pool.
- */
-const storageMemory: Record<MemoryProfile, { readonly server: number; readonly bufferPool: number }> = {
-  small: { server: 200, bufferPool: 32 },
-  normal: { server: 450, bufferPool: 128 },
-};
+/** In MiB, measured on MySQL 9.7: resident memory of a server without its buffer pool. */
+const storageMemory: Record<MemoryProfile, number> = { small: 200, normal: 450 };
 const computeMemory: Record<MemoryProfile, number> = { small: 64, normal: 256 };
 
-/** In MiB: a new node with its redo and binary logs. The data itself is covered by data_storage_MB. */
-const emptyNodeDiskMb: Record<MemoryProfile, number> = { small: 300, normal: 1024 };
+/** In MiB: a new node with its first binary logs, but without its redo log. */
+const emptyNodeDiskMb = 236;
 const emptyComputeDiskMb = 128;
 
 /** In MiB; the minimum of InnoDB (manual, innodb_buffer_pool_size). */
@@ -105,15 +105,14 @@ function storageSizing(paras: SizingParas, clients: number): Omit<NodeSizing['st
   const profile = profileOf(paras);
   const bufferPoolMb =
     paras.innodb_size === undefined ? undefined : Math.max(smallestBufferPoolMb, paras.innodb_size);
-  const memory = storageMemory[profile];
   const redoMb = Math.max(defaultRedoMb[profile], redoForPoolMb(bufferPoolMb ?? 0));
   const declaredDiskMb = (paras.data_storage_MB ?? 0) + (paras.log_storage_MB ?? 0);
   const connections = Math.min(mostConnections, storageConnections(clients));
   const isDefaultEnough =
     paras.max_connections === undefined && connections <= defaultMaxConnections[profile];
   return {
-    memoryMb: memory.server + (bufferPoolMb ?? memory.bufferPool),
-    diskMb: Math.max(emptyNodeDiskMb[profile] + redoMb - defaultRedoMb[profile], declaredDiskMb),
+    memoryMb: storageMemory[profile] + (bufferPoolMb ?? defaultBufferPoolMb[profile]),
+    diskMb: Math.max(emptyNodeDiskMb + redoMb + (paras.dataMb ?? 0), declaredDiskMb),
     bufferPoolMb,
     redoMb: redoMb === defaultRedoMb[profile] ? undefined : redoMb,
     maxConnections: isDefaultEnough ? undefined : connections,

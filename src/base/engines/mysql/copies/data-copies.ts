@@ -45,6 +45,7 @@ import { logsOnDisk, relayLogsOnDisk } from '../replication/logs-on-disk.ts';
 import { withLocalMysql } from '../session/local-session.ts';
 import { hasTrackingComponent, installTrackingStatements } from './page-tracking.ts';
 import { withPrivateServer, type PrivateServer } from './private-server.ts';
+import { sizesBesideNode } from '../profile.ts';
 import { MysqlReceivedCopy } from '../received-copy.ts';
 import { redoDirectory } from '../template.ts';
 import type { LogSource } from '../../log-source.ts';
@@ -260,7 +261,9 @@ export class MysqlCopies implements DataCopies {
     const login = { user: 'kluster_private', password: generatePassword() };
     const { groupName: _, ...plain } = spec;
     const statements = privateAccountStatements(login);
-    return { spec: plain, layout, ...conduct, installation, user, login, statements };
+    const isBeside = layout.data !== this.#input.layout.data;
+    const sized = { ...plain, ...(isBeside && sizesBesideNode(spec)) };
+    return { spec: sized, layout, ...conduct, installation, user, login, statements };
   }
 
   /** Data from another cluster get the accounts of this instance. */

@@ -64,6 +64,9 @@ const temporaryOptions: MysqlOptions = {
   innodb_flush_method: 'nosync',
   // The kernel reads and writes cached files synchronously anyway, and a shutdown would wait half a second for it.
   innodb_use_native_aio: 'OFF',
+  // It logs all that it replays, and nobody reads this.
+  binlog_expire_logs_auto_purge: 'ON',
+  binlog_expire_logs_seconds: '1',
 };
 
 const pollMs = 50;
@@ -144,9 +147,7 @@ async function writeFiles(
     ...(lifetime === 'temporary' && temporaryOptions),
     ...(statements.length > 0 && { init_file: files.statements }),
   };
-  // It may run beside the node, and would allocate a large redo log a second time.
-  const { redoMb: _, ...small } = spec;
-  const text = `${mysqlOptionFile({ spec: small, layout, installation })}${optionLines(options)}`;
+  const text = `${mysqlOptionFile({ spec, layout, installation })}${optionLines(options)}`;
   await replaceFile(files.options, text, user);
   await replaceFile(files.statements, statements.map((statement) => `${statement};\n`).join(''), user);
   const { pidFile, socket } = layout;

@@ -4,7 +4,6 @@ import { isTemporaryCluster } from '../../../../base/core/backups/temporary-clus
 import { KlusterError, throwIfAny, violationsError } from '../../../../base/core/errors/kluster-error.ts';
 import { clusterId, shardId, type JobId } from '../../../../base/core/ids.ts';
 import { parseParameters } from '../../../../base/core/parameters/parse.ts';
-import { dataBytes } from '../../../../base/engines/mysql/copies/data-copies.ts';
 import { whyNotRestorable, type Backup } from '../../../../control/catalog/backups/backups.ts';
 import type { Admission } from '../../../../control/jobs/mission.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
@@ -12,8 +11,8 @@ import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { createCluster } from '../../../../control/missions/create-cluster/mission.ts';
 import type { CreateClusterParas } from '../../../../control/missions/create-cluster/parameters.ts';
 import { nodesToPlace } from '../../../../control/missions/create-cluster/prepare.ts';
-import { answerOf } from '../../../../control/missions/nodes/held-by-others.ts';
-import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
+import { shardDataMb } from '../../../../control/missions/nodes/disk-use.ts';
+import { nodeSizing } from '../../../../control/missions/placing/sizing.ts';
 import { placeNodes } from '../../../../control/missions/placing/place-nodes.ts';
 import { creationOf } from '../../../../control/missions/shapes/creation.ts';
 import { admissionScope, type Scope } from '../../../../control/missions/shapes/read-variables.ts';
@@ -39,9 +38,13 @@ export async function prepareClone(context: Context, order: CloneOrder): Promise
   await requireFreeName(context.services, order, context.jobId);
   const { prepared, notes, dataMb } = await decide(context, order);
   for (const note of notes) await context.note(note);
-  const nodes = nodesToPlace(creationParas(prepared));
+  const paras = creationParas(prepared);
+  const nodes = nodesToPlace(paras);
   const { storage } = nodes;
-  const diskMb = Math.max(dataMb, prepared.time === null ? await presentMb(context, prepared.shards) : 0);
+  // A shard may have grown since its backup, or have none.
+  const present = prepared.time === null ? prepared.shards : [];
+  const sizes = await Promise.all(present.map((id) => shardDataMb(context, shardId(id))));
+  const { diskMb } = nodeSizing({ ...paras, dataMb: Math.max(dataMb, ...sizes) }).storage;
   if (storage === undefined || diskMb <= storage.demand.diskMb) {
     await placeNodes(context, nodes);
     return prepared;
@@ -53,19 +56,6 @@ export async function prepareClone(context: Context, order: CloneOrder): Promise
   });
   const roomy = [...new Set(shards.flat().map(({ hostaddr }) => hostaddr))];
   return { ...prepared, creation: { ...prepared.creation, storage_iplists: roomy } };
-}
-
-/** Of the largest shard, which may have grown since its backup, or have none. */
-async function presentMb({ services, signal }: Scope, shards: readonly number[]): Promise<number> {
-  const sizes = await Promise.all(
-    shards.map((id) =>
-      answerOf(signal, async () => {
-        const { access, primary } = await readShard(services, shardId(id), signal);
-        return access.mysql(primary, signal, dataBytes);
-      }),
-    ),
-  );
-  return Math.ceil(Math.max(0, ...sizes.map((bytes) => bytes ?? 0)) / 2 ** 20);
 }
 
 function creationParas({ creation }: ClonePrepared): CreateClusterParas {

@@ -15,6 +15,7 @@ import type { Services } from '../../../../control/jobs/services.ts';
 import { outputOf } from '../../../../control/missions/attachment-parts.ts';
 import { childJob } from '../../../../control/missions/child-job.ts';
 import { registeredCluster } from '../../../../control/missions/create-cluster/prepared.ts';
+import { nodeSizing } from '../../../../control/missions/placing/sizing.ts';
 import { chooseBackup, restoreViolation as violation } from '../restore/choose-backup.ts';
 import { createMs, temporaryClusterStep } from '../restore/temporary-cluster.ts';
 import { UsedShards } from '../restore/placement.ts';
@@ -125,14 +126,16 @@ async function decide(services: Services, paras: LogicalRestoreParas): Promise<L
     return catalog.backups.list(sql, source);
   });
   // The backup with the most shards: the temporary cluster has room for each of the requested times.
-  const [sourceShards = []] = wanted
-    .map(({ micros }) => shardImages(chooseBackup(backups, source, micros)).map(({ shardId }) => shardId))
+  const [images = []] = wanted
+    .map(({ micros }) => shardImages(chooseBackup(backups, source, micros)))
     .toSorted((left, right) => right.length - left.length);
   const moments = [...groupBy(wanted, ({ time }) => time)].map(([time, items]) => ({
     time,
     items: items.map(({ from, to }): RestoredItem => ({ from, to })),
   }));
-  return { source, target, sourceShards, moments };
+  const total = images.reduce((sum, { bytes }) => sum + bytes, 0);
+  const shardMb = Math.ceil(total / Math.max(1, images.length) / 2 ** 20);
+  return { source, target, sourceShards: images.map(({ shardId }) => shardId), shardMb, moments };
 }
 
 const groupKey = (number: number): string => `moment_${String(number)}`;
@@ -145,7 +148,7 @@ function momentSteps(
 ): Group<Services> {
   const past = (context: Context) =>
     clusterId(context.outputOf(`logical_restore/${groupKey(number)}/create`, registeredCluster).clusterId);
-  const { source, sourceShards } = prepared;
+  const { source, sourceShards, shardMb } = prepared;
   const pastShards = (context: Context): readonly number[] =>
     context.outputOf(`logical_restore/${groupKey(number)}/restore`, restoredShards)?.used ?? sourceShards;
   return serial(groupKey(number), `restore what is of ${time}`, [
@@ -155,6 +158,9 @@ function momentSteps(
       nodes: '1',
       comps: '1',
       dbcfg: '1',
+      ...(shardMb !== undefined && {
+        data_storage_MB: String(nodeSizing({ dbcfg: true, comps: 1, dataMb: shardMb }).storage.diskMb),
+      }),
     }),
     childJob({
       key: 'restore',

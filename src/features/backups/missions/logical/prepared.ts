@@ -18,6 +18,8 @@ export const logicalRestorePrepared = Type.Object({
   target: Type.Integer(),
   /** Shards of the backup, in their order. */
   sourceShards: Type.Array(Type.Integer()),
+  /** The mean size of their images. Absent in jobs of earlier versions. */
+  shardMb: Type.Optional(Type.Integer()),
   moments: Type.Array(moment),
 });
 export type LogicalRestorePrepared = Static<typeof logicalRestorePrepared>;

@@ -19,6 +19,7 @@ import { Cut, pastOfCluster } from './past-of-cluster.ts';
 import { candidatesOf, place, placementOf } from './placement.ts';
 import { keyOf, restoredImage, stepPaths, type RestorePrepared } from './prepared.ts';
 import { primaryTimeNote, readPrimaryTime } from './primary-time.ts';
+import { requireRoomForImages } from './room.ts';
 import { stalledMs } from '../../../../base/core/progress.ts';
 
 const adoptDeadlineMs = 600_000;
@@ -90,6 +91,7 @@ export function cutStep(prepared: RestorePrepared): Step<Services> {
       } = await pastOf(context, prepared);
       const placement = place(prepared, used);
       await requireVersions(context, placement, { images: versions, logs: logVersions });
+      await requireRoomForImages(context, prepared.target.id, placement);
       for (const { shard, at } of cut.ends) {
         const name = placement.shards.find(({ image }) => image.shardId === shard)?.image.name ?? '';
         await context.note(

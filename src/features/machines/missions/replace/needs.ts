@@ -33,8 +33,8 @@ export async function wholeOf(
   return whole;
 }
 
-const sizingOf = ({ settings, comps }: WholeCluster): NodeSizing =>
-  nodeSizing({ ...settings, comps: comps.length });
+const sizingOf = ({ settings, comps }: WholeCluster, dataMb = 0): NodeSizing =>
+  nodeSizing({ ...settings, comps: comps.length, dataMb });
 
 /** Jobs that end soon, or that this one starts itself. */
 const shortJobs = new Set(['add_comps', 'delete_comp', 'delete_node', 'manual_switch', 'control_instance']);
@@ -77,7 +77,6 @@ export async function storageNeed(scope: Scope, node: StorageNode): Promise<Omit
   const { services, signal } = scope;
   const { cluster, access, primary, nodes } = await readShard(services, node.shardId, signal);
   const whole = cluster.id === metadataClusterId ? null : await wholeOf(scope, cluster.id);
-  const { memoryMb, diskMb } = (whole === null ? metadataSizing : sizingOf(whole)).storage;
   if (whole !== null && cluster.haMode === 'no_rep') await requireMovable(scope, whole);
   if (cluster.haMode === 'mgr' && nodes.length >= largestGroup)
     throw refusal('its group can have no further member: delete one first');
@@ -90,9 +89,14 @@ export async function storageNeed(scope: Scope, node: StorageNode): Promise<Omit
     const why = services.shards.lastDiagnosis(node.shardId)?.reason ?? 'its primary does not answer';
     throw refusal(`the shard must fail over first: ${why}`);
   }
+  const dataMb = Math.ceil(bytes / mebibyte);
+  const { memoryMb, diskMb } =
+    whole === null
+      ? { ...metadataSizing.storage, diskMb: metadataSizing.storage.diskMb + dataMb }
+      : sizingOf(whole, dataMb).storage;
   return {
     machineType: 'storage',
-    demand: { memoryMb, diskMb: Math.max(diskMb, Math.ceil(bytes / mebibyte)) },
+    demand: { memoryMb, diskMb },
     version: await shardVersion(scope, node.shardId),
     architecture: await shardArchitecture(scope, node.shardId),
   };
