@@ -108,3 +108,20 @@ test('a restore is refused until the disk has room for the images of all nodes',
   await tour.done('cluster_restore', paras);
   expect(await sqlAt(loginAt(one(target.comps[0])), rows)).toEqual([{ n: 1000 }]);
 });
+
+test('a backup beside large transactions restores all rows', async () => {
+  const updates = ['x', 'y', 'z', 'b'].map((letter) => `UPDATE t SET body = repeat('${letter}', 100000)`);
+  await tour.sql(...updates);
+  await Promise.all([tour.sql(...updates), tour.change('manual_backup_cluster')]);
+  await tour.change('verify_backup');
+  await tour.done('logical_restore', {
+    src_cluster_id: tour.id,
+    dst_cluster_id: tour.id,
+    db_table: 'postgres_$$_public.t',
+    new_db_table: 'postgres_$$_public.again',
+    restore_time: await timeAfterCommits(),
+  });
+  expect(await tour.sql('SELECT count(*)::int AS n FROM t JOIN again USING (id, body)')).toEqual([
+    { n: 1000 },
+  ]);
+});

@@ -58,6 +58,7 @@ describe('the sizes that follow', () => {
     expect(memoryMb).toBe(450 + sizes.innodb_buffer_pool_size / mb);
     expect(diskMb).toBeGreaterThan(700 + sizes.innodb_redo_log_capacity / mb);
     expect(nodeSizing({ comps: 1, dataMb: 700, data_storage_MB: 5000 }).storage.diskMb).toBe(5000);
+    expect(nodeSizing({ comps: 1, dataMb: 700, log_storage_MB: 5000 }).storage.diskMb).toBe(5700);
   });
 
   it('gives shards enough connections for many compute nodes with the default limit', () => {

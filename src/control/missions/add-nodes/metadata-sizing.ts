@@ -1,4 +1,5 @@
 import { leastMetadataConnections, leastStorageConnections } from '../../../base/core/limits.ts';
+import type { NodeDemand } from '../../../base/core/placement.ts';
 import { nodeSizing, type NodeSizing } from '../placing/sizing.ts';
 
 const small = nodeSizing({ dbcfg: true, max_connections: leastMetadataConnections, comps: 1 });
@@ -9,3 +10,7 @@ export const metadataSizing: NodeSizing = {
   // The limit counts connections already, not sessions.
   storage: { ...small.storage, maxConnections: leastStorageConnections(leastMetadataConnections) },
 };
+
+/** Of a new server, which gets a copy of the catalog. */
+export const metadataDemand = (dataMb: number): NodeDemand =>
+  nodeSizing({ dbcfg: true, comps: 1, dataMb }).storage;

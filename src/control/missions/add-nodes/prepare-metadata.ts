@@ -8,7 +8,8 @@ import type { Services } from '../../jobs/services.ts';
 import type { Context } from '../clusters/orders.ts';
 import { placeMoreNodes } from '../placing/place-more-nodes.ts';
 import { requireRoom } from '../placing/place-nodes.ts';
-import { metadataSizing } from './metadata-sizing.ts';
+import { fleetSize } from '../../catalog/inspection.ts';
+import { metadataDemand, metadataSizing } from './metadata-sizing.ts';
 import type { AddNodesParas } from './parameters.ts';
 import type { AddNodesPrepared } from './prepared.ts';
 import { parasViolation } from '../../../base/core/parameters/violation.ts';
@@ -92,12 +93,13 @@ export async function prepareMetadataNodes(
     (sql) => sql.rows('SELECT @@version_compile_machine AS machine', [], (row) => textOf(row, 'machine')),
     signal,
   );
+  const { dataMb } = await services.catalog.database.read(fleetSize, signal);
   const [nodes = []] = await placeMoreNodes(context, {
     shards: [
       {
         name,
         hosts: found.hosts,
-        demand: metadataSizing.storage,
+        demand: metadataDemand(Math.ceil(dataMb)),
         architecture,
         version: await services.catalog.database.read(metadataVersion, signal),
       },

@@ -2,23 +2,24 @@ import type { PathSpace } from '../../../base/core/agent-protocol.ts';
 import type { ShardId } from '../../../base/core/ids.ts';
 import { dataBytes } from '../../../base/engines/mysql/copies/data-copies.ts';
 import { EngineSqlError } from '../../../base/engines/sql-error.ts';
+import type { SqlSession } from '../../../base/engines/sql.ts';
 import type { HostPort } from '../../../base/core/model.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { readShard, type ShardNow } from './shard-now.ts';
 
 /** DDL that waits for an acknowledgement can block the question for the size, and only a new replica ends this wait. */
-const sizeLimits = { statementTimeoutMs: 5000 };
+const sizeLimit = { timeoutMs: 15_000 };
 
 /** Null if the server does not tell it. */
 export async function sizeMb(
   { access }: ShardNow,
   node: HostPort,
   signal: AbortSignal,
-  read = dataBytes,
+  read: (session: SqlSession, limit: { readonly timeoutMs: number }) => Promise<number> = dataBytes,
 ): Promise<number | null> {
   try {
-    return Math.ceil((await access.mysql(node, signal, read, sizeLimits)) / 2 ** 20);
+    return Math.ceil((await access.mysql(node, signal, (session) => read(session, sizeLimit))) / 2 ** 20);
   } catch (error) {
     signal.throwIfAborted();
     if (error instanceof EngineSqlError) return null;

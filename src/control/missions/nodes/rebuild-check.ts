@@ -2,7 +2,7 @@ import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { colonAddress } from '../../../base/core/model.ts';
 import { architectureRefusal } from '../../../base/core/placement/architecture.ts';
 import { binaryLogs } from '../../../base/engines/mysql/replication/binary-logs.ts';
-import { numberOf, textOf, type SqlSession, overAllTables } from '../../../base/engines/sql.ts';
+import { numberOf, textOf, type SqlSession } from '../../../base/engines/sql.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { sourceRefusal } from './clone-source.ts';
@@ -80,15 +80,20 @@ async function lackOfRoom(
   };
   const roomMb =
     disk.availableMb +
-    ((await sizeMb(now, target, signal, (session) => freedBytes(session, isOnDisk))) ?? disk.usedMb);
+    ((await sizeMb(now, target, signal, (session, limit) => freedBytes(session, limit, isOnDisk))) ??
+      disk.usedMb);
   if (neededMb <= roomMb) return null;
   return `the copy needs ${String(neededMb)} MiB, but ${disk.path} has at most ${String(roomMb)} MiB for it: free disk space there`;
 }
 
-async function freedBytes(session: SqlSession, isOnDisk: (file: string) => boolean): Promise<number> {
+async function freedBytes(
+  session: SqlSession,
+  limit: { readonly timeoutMs: number },
+  isOnDisk: (file: string) => boolean,
+): Promise<number> {
   const [own = {}] = await session.query(
     'SELECT SUM(FILE_SIZE) AS bytes, @@log_bin_basename AS logs FROM information_schema.INNODB_TABLESPACES',
-    overAllTables,
+    limit,
   );
   if (!isOnDisk(textOf(own, 'logs'))) return numberOf(own, 'bytes');
   const sizes = [

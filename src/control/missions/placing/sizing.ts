@@ -106,13 +106,14 @@ function storageSizing(paras: SizingParas, clients: number): Omit<NodeSizing['st
   const bufferPoolMb =
     paras.innodb_size === undefined ? undefined : Math.max(smallestBufferPoolMb, paras.innodb_size);
   const redoMb = Math.max(defaultRedoMb[profile], redoForPoolMb(bufferPoolMb ?? 0));
-  const declaredDiskMb = (paras.data_storage_MB ?? 0) + (paras.log_storage_MB ?? 0);
+  const { dataMb = 0 } = paras;
+  const declaredDiskMb = Math.max(dataMb, paras.data_storage_MB ?? 0) + (paras.log_storage_MB ?? 0);
   const connections = Math.min(mostConnections, storageConnections(clients));
   const isDefaultEnough =
     paras.max_connections === undefined && connections <= defaultMaxConnections[profile];
   return {
     memoryMb: storageMemory[profile] + (bufferPoolMb ?? defaultBufferPoolMb[profile]),
-    diskMb: Math.max(emptyNodeDiskMb + redoMb + (paras.dataMb ?? 0), declaredDiskMb),
+    diskMb: Math.max(emptyNodeDiskMb + redoMb + dataMb, declaredDiskMb),
     bufferPoolMb,
     redoMb: redoMb === defaultRedoMb[profile] ? undefined : redoMb,
     maxConnections: isDefaultEnough ? undefined : connections,

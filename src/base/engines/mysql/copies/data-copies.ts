@@ -307,11 +307,14 @@ export class MysqlCopies implements DataCopies {
 }
 
 /** Without the redo log, which is small in a copy, and without temporary tables, which are not copied. */
-export async function dataBytes(session: SqlSession): Promise<number> {
+export async function dataBytes(
+  session: SqlSession,
+  limit: { readonly timeoutMs?: number } = overAllTables,
+): Promise<number> {
   const [row] = await session.rows(
     "SELECT SUM(FILE_SIZE) AS bytes FROM information_schema.INNODB_TABLESPACES WHERE NAME <> 'innodb_temporary'",
     [],
-    overAllTables,
+    limit,
   );
   return row === undefined ? 0 : numberOf(row, 'bytes');
 }

@@ -1,7 +1,7 @@
 import Type from 'typebox';
 import { Check } from 'typebox/value';
 import { valuesField } from '../../../../base/core/user-values.ts';
-import { shardImages } from '../../../../base/core/backups/description.ts';
+import { shardImages, type BackupImage } from '../../../../base/core/backups/description.ts';
 import { parseTables, tablesRule, tablesText } from '../../../../base/core/parameters/table-name.ts';
 import { restoreTimeText } from '../../../../base/core/backups/restore-time.ts';
 import { KlusterError, violationsError } from '../../../../base/core/errors/kluster-error.ts';
@@ -125,17 +125,22 @@ async function decide(services: Services, paras: LogicalRestoreParas): Promise<L
     for (const { to } of wanted) await catalog.imports.requireNone(sql, target, to.database);
     return catalog.backups.list(sql, source);
   });
+  const imagesAt = (micros: number): readonly BackupImage[] =>
+    shardImages(chooseBackup(backups, source, micros));
   // The backup with the most shards: the temporary cluster has room for each of the requested times.
-  const [images = []] = wanted
-    .map(({ micros }) => shardImages(chooseBackup(backups, source, micros)))
+  const [sourceShards = []] = wanted
+    .map(({ micros }) => imagesAt(micros).map(({ shardId }) => shardId))
     .toSorted((left, right) => right.length - left.length);
-  const moments = [...groupBy(wanted, ({ time }) => time)].map(([time, items]) => ({
-    time,
-    items: items.map(({ from, to }): RestoredItem => ({ from, to })),
-  }));
-  const total = images.reduce((sum, { bytes }) => sum + bytes, 0);
-  const shardMb = Math.ceil(total / Math.max(1, images.length) / 2 ** 20);
-  return { source, target, sourceShards: images.map(({ shardId }) => shardId), shardMb, moments };
+  const moments = [...groupBy(wanted, ({ time }) => time)].map(([time, items]) => {
+    const images = items.slice(0, 1).flatMap(({ micros }) => imagesAt(micros));
+    const total = images.reduce((sum, { bytes }) => sum + bytes, 0);
+    return {
+      time,
+      items: items.map(({ from, to }): RestoredItem => ({ from, to })),
+      shardMb: Math.ceil(total / Math.max(1, sourceShards.length) / 2 ** 20),
+    };
+  });
+  return { source, target, sourceShards, moments };
 }
 
 const groupKey = (number: number): string => `moment_${String(number)}`;
@@ -143,12 +148,12 @@ const copyKey = (index: number): string => `copy_${String(index + 1)}`;
 
 function momentSteps(
   prepared: LogicalRestorePrepared,
-  { time, items }: Moment,
+  { time, items, shardMb }: Moment,
   number: number,
 ): Group<Services> {
   const past = (context: Context) =>
     clusterId(context.outputOf(`logical_restore/${groupKey(number)}/create`, registeredCluster).clusterId);
-  const { source, sourceShards, shardMb } = prepared;
+  const { source, sourceShards } = prepared;
   const pastShards = (context: Context): readonly number[] =>
     context.outputOf(`logical_restore/${groupKey(number)}/restore`, restoredShards)?.used ?? sourceShards;
   return serial(groupKey(number), `restore what is of ${time}`, [

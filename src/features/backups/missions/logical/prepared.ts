@@ -10,7 +10,12 @@ const item = Type.Object({ from: tables, to: tables });
 export type RestoredItem = Static<typeof item>;
 
 /** Items with the same time are copied from one temporary cluster. */
-const moment = Type.Object({ time: Type.String(), items: Type.Array(item) });
+const moment = Type.Object({
+  time: Type.String(),
+  items: Type.Array(item),
+  /** The mean size of its shards. Absent in jobs of earlier versions. */
+  shardMb: Type.Optional(Type.Integer()),
+});
 export type Moment = Static<typeof moment>;
 
 export const logicalRestorePrepared = Type.Object({
@@ -18,8 +23,6 @@ export const logicalRestorePrepared = Type.Object({
   target: Type.Integer(),
   /** Shards of the backup, in their order. */
   sourceShards: Type.Array(Type.Integer()),
-  /** The mean size of their images. Absent in jobs of earlier versions. */
-  shardMb: Type.Optional(Type.Integer()),
   moments: Type.Array(moment),
 });
 export type LogicalRestorePrepared = Static<typeof logicalRestorePrepared>;

@@ -2,7 +2,7 @@ import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { metadataClusterId } from '../../../../base/core/ids.ts';
 import type { Cluster, ComputeNode, StorageNode } from '../../../../base/core/model.ts';
 import { dataBytes } from '../../../../base/engines/mysql/copies/data-copies.ts';
-import { metadataSizing } from '../../../../control/missions/add-nodes/metadata-sizing.ts';
+import { metadataDemand } from '../../../../control/missions/add-nodes/metadata-sizing.ts';
 import { whyIrreplaceableIfAlive } from '../../../../control/missions/clusters/local-data.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { unfinishedJobs } from '../../../../control/catalog/inspection.ts';
@@ -90,10 +90,7 @@ export async function storageNeed(scope: Scope, node: StorageNode): Promise<Omit
     throw refusal(`the shard must fail over first: ${why}`);
   }
   const dataMb = Math.ceil(bytes / mebibyte);
-  const { memoryMb, diskMb } =
-    whole === null
-      ? { ...metadataSizing.storage, diskMb: metadataSizing.storage.diskMb + dataMb }
-      : sizingOf(whole, dataMb).storage;
+  const { memoryMb, diskMb } = whole === null ? metadataDemand(dataMb) : sizingOf(whole, dataMb).storage;
   return {
     machineType: 'storage',
     demand: { memoryMb, diskMb },
