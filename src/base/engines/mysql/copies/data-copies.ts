@@ -111,7 +111,7 @@ export class MysqlCopies implements DataCopies {
     await this.#onServer(signal, endLocalClone);
     await this.remove();
     const bytes = await this.#onServer(signal, dataBytes);
-    await begins(bytes);
+    await begins(bytes + (await this.#onServer(signal, redoBytes)));
     await makeOwnDirectory(this.#directory, user);
     const pace = canWait ? new ClonePace(bytes) : null;
     const clone = { onServer: this.#onServer.bind(this), directory: layout.data, pace, report };
@@ -306,7 +306,13 @@ export class MysqlCopies implements DataCopies {
   }
 }
 
-/** Without the redo log, which is small in a copy, and without temporary tables, which are not copied. */
+/** Until its first start, a copy also has the redo log since the last checkpoint. */
+export async function redoBytes(session: SqlSession): Promise<number> {
+  const [row] = await session.query("SHOW GLOBAL STATUS LIKE 'Innodb_redo_log_logical_size'");
+  return row === undefined ? 0 : Number(row['Value']);
+}
+
+/** Without the redo log, and without temporary tables, which are not copied. */
 export async function dataBytes(
   session: SqlSession,
   limit: { readonly timeoutMs?: number } = overAllTables,

@@ -1,5 +1,5 @@
 import Type from 'typebox';
-import { dataBytes } from '../../../../base/engines/mysql/copies/data-copies.ts';
+import { dataBytes, redoBytes } from '../../../../base/engines/mysql/copies/data-copies.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { shardId } from '../../../../base/core/ids.ts';
 import { executedGtids, waitForGtids } from '../../../../base/engines/mysql/replication/gtid.ts';
@@ -68,7 +68,7 @@ export const chooseDonorHandler = definePeerHandler(chooseDonor, async (scope, {
     hostaddr,
     port,
     version: await serverVersion(session),
-    bytes: await dataBytes(session),
+    bytes: (await dataBytes(session)) + (await redoBytes(session)),
     authority: services.certificates.authority.trusted,
   }));
 });
