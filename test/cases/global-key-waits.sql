@@ -93,3 +93,42 @@ begin; insert into account values (1, 1, 12)
 B: begin isolation level repeatable read; update account set tenant = 4 - tenant, code = code + 10 returning *
 rollback
 B: table account; commit; table account
+
+-- case: a-serializable-duplicate-waits-for-no-writer-of-what-was-read
+create table account (id int primary key, code int unique); create table note (id int primary key, n int); insert into account values (1, 1); insert into note values (1, 0)
+K: alter table account set (distribute_by = id, partitions = 4)
+begin; insert into note values (2, 0); update note set n = 1 where id = 1
+B: begin isolation level serializable; select * from note; savepoint s
+B: insert into account values (6, 1) -- at once
+B: rollback to s
+B: insert into account values (5, 7), (6, 7) -- at once
+B: rollback to s; insert into account values (6, 6)
+B: commit -- at once
+rollback
+table account
+
+-- case: a-serializable-duplicate-that-was-seen-free-is-a-conflict
+create table account (id int primary key, code int unique); insert into account values (2, 2)
+K: alter table account set (distribute_by = id, partitions = 4)
+B: begin isolation level serializable; select * from account where code = 1
+begin isolation level serializable; select * from account where code = 1; insert into account values (1, 1); commit
+B: insert into account values (6, 1)
+B: rollback; table account
+
+-- case: serializable-duplicate-after-an-unrelated-change-beside-a-join
+create table t (id int primary key, code int unique); create table a (id int primary key, b int); create table b (id int primary key, n int); insert into t values (1, 1); insert into a values (1, 1), (2, 2); insert into b values (1, 0), (2, 0)
+K: alter table t set (distribute_by = id, partitions = 2)
+B: begin isolation level serializable; select b.n from a join b on b.id = a.b where a.id = 1; select n from b where id + 1 = 2
+update b set n = 1 where id = 2
+B: insert into t values (3, 1)
+B: rollback
+
+-- case: serializable-commit-after-a-caught-duplicate-and-an-unrelated-change
+create table t (id int primary key, code int unique); create table a (id int primary key, b int); create table b (id int primary key, n int); insert into t values (1, 1); insert into a values (1, 1), (2, 2); insert into b values (1, 0), (2, 0)
+K: alter table t set (distribute_by = id, partitions = 2)
+B: begin isolation level serializable; select b.n from a join b on b.id = a.b where a.id = 1; select n from b where id + 1 = 2; savepoint s
+B: insert into t values (3, 1)
+B: rollback to s; insert into t values (3, 3)
+update b set n = 1 where id = 2
+B: commit
+table t

@@ -49,6 +49,8 @@ has_one_row(const ModifyTable *plan)
 		   outerPlan(outerPlan(plan)) == NULL;
 }
 
+static bool finds_rival(void *argument, TupleTableSlot *row);
+
 void
 kluster_prepare_global_keys(KlusterModify *modify, const ModifyTable *plan)
 {
@@ -74,6 +76,10 @@ kluster_prepare_global_keys(KlusterModify *modify, const ModifyTable *plan)
 			modify->later_keys = lappend(modify->later_keys, written);
 	}
 	modify->has_global_arbiter = arbiters > 0;
+	if (!modify->has_global_arbiter)
+		return;
+	modify->conflicts->finds_rival = finds_rival;
+	modify->conflicts->argument = modify;
 }
 
 /* Returns the Searches. */
@@ -159,6 +165,29 @@ kluster_find_rival(KlusterModify *modify, TupleTableSlot *row)
 	return NULL;
 }
 
+/* Two upserts that share the lock of a row could not update it. */
+static const char *
+rival_locking(const KlusterModify *modify)
+{
+	return modify->upsert != NULL && modify->has_global_arbiter ? " FOR UPDATE" : " FOR SHARE";
+}
+
+/* Another key has refused the row. That is no error if a transaction that is writing the values of an arbiter commits. */
+static bool
+finds_rival(void *argument, TupleTableSlot *row)
+{
+	KlusterModify *modify = argument;
+	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
+	ListCell *cell;
+
+	KLUSTER_ASSERT(row != NULL && modify->rival == NULL);
+	foreach(cell, probe(modify, row, true, rival_locking(modify)))
+		if (modify->rival == NULL)
+			modify->rival = await_rival(modify, lfirst(cell), rival_locking(modify));
+	MemoryContextSwitchTo(caller);
+	return modify->rival != NULL;
+}
+
 static void
 raise_duplicate(const KlusterModify *modify, const Search *search)
 {
@@ -173,8 +202,7 @@ raise_duplicate(const KlusterModify *modify, const Search *search)
 bool
 kluster_keep_new_row(KlusterModify *modify, TupleTableSlot *row, int attempt)
 {
-	/* Two upserts that share the lock of a row could not update it. */
-	const char *locking = modify->upsert != NULL && modify->has_global_arbiter ? " FOR UPDATE" : " FOR SHARE";
+	const char *locking = rival_locking(modify);
 	List *searches = probe(modify, row, false, locking);
 	int most = IsolationUsesXactSnapshot() ? MOST_ISOLATED_ATTEMPTS : MOST_ATTEMPTS;
 	bool gives_way = false;

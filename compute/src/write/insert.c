@@ -205,9 +205,9 @@ prepare_conflicts(KlusterModify *modify, ModifyTable *plan, ResultRelInfo *targe
 	refuse_deferrable_arbiters(modify->relation, arbiters);
 	modify->conflicts = conflicts_with(arbiters);
 	modify->arbiters = arbiters;
+	prepare_searches(modify, arbiters);
 	if (plan->onConflictAction != ONCONFLICT_UPDATE)
 	{
-		prepare_searches(modify, arbiters);
 		if (kluster_has_proposals(plan))
 			prepare_searcher(modify, arbiters);
 		prepare_conditions(modify, arbiters);
@@ -375,8 +375,9 @@ search_text(KlusterModify *modify, TupleTableSlot *slot)
 		KlusterArbiter *arbiter = lfirst(cell);
 
 		if (kluster_make_key(modify, arbiter, slot))
-			appendStringInfo(&sql, "%s(SELECT 1 FROM %s%s FOR SHARE)", sql.len == 0 ? "" : " UNION ALL ",
-							 arbiter->table, arbiter->key.data);
+			appendStringInfo(&sql, "%s(SELECT 1 FROM %s%s%s)", sql.len == 0 ? "" : " UNION ALL ",
+							 arbiter->table, arbiter->key.data,
+							 modify->upsert != NULL ? " FOR UPDATE" : " FOR SHARE");
 	}
 	return sql.data;
 }

@@ -395,7 +395,7 @@ upsert_row(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *propose
 		connection->is_empty = is_first && rival == NULL && kluster_footprint(connection)->changes == NIL;
 		/*
 		 * kluster_claim_row() locks the conflicting row for the next search. If the search does not find it,
-		 * a plain INSERT raises the error.
+		 * a plain INSERT raises the error, unless another transaction was writing the key (KlusterConflicts.searches).
 		 */
 		if (attempt % 2 == 0 ? kluster_claim_row(modify, proposed) > 0
 							 : kluster_insert_row(modify, proposed) > 0)

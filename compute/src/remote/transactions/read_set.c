@@ -347,3 +347,26 @@ kluster_prove_for_commit(void)
 	kluster_take_commit_turns(alone);
 	return kluster_are_lists_current(InvalidOid, list_length(entries)) ? KLUSTER_PROVED : KLUSTER_OUTDATED;
 }
+
+KlusterProof
+kluster_prove_beside_writers(void)
+{
+	ListCell *cell;
+
+	foreach(cell, entries)
+	{
+		Entry *entry = lfirst(cell);
+		List *unlocked = NIL;
+		KlusterProof proof = lock_for_commit(entry, &unlocked);
+
+		if (proof == KLUSTER_PROVED)
+			proof = compare_lists(entry, InvalidOid);
+		if (proof != KLUSTER_PROVED)
+			return proof;
+		if (unlocked != NIL)
+			continue;
+		entries = foreach_delete_current(entries, cell);
+		free_entry(entry);
+	}
+	return KLUSTER_PROVED;
+}

@@ -66,6 +66,20 @@ has_all_rows(KlusterConnection *connection, const KlusterConflicts *conflicts)
 	return conflicts->searches != NIL;
 }
 
+/* The first round waits for whoever writes the values, who can move them to a partition that was searched before. */
+static bool
+is_explained_by_arbiters(KlusterConnection *connection, const KlusterChange *change)
+{
+	const KlusterConflicts *conflicts = change->conflicts;
+
+	if (conflicts->finds_rival == NULL || !change->is_revocable)
+		return has_all_rows(connection, conflicts);
+	for (int round = 0; round < 2; round++)
+		if (has_all_rows(connection, conflicts) || conflicts->finds_rival(conflicts->argument, change->row))
+			return true;
+	return false;
+}
+
 /* Raises an error unless all warnings of the last statement are about expected duplicates. */
 static void
 check_warnings(KlusterConnection *connection, const KlusterChange *change)
@@ -87,7 +101,7 @@ check_warnings(KlusterConnection *connection, const KlusterChange *change)
 		char *message = pstrdup(values[2]);
 
 		if (code == ER_DUP_ENTRY && !has_all && !is_expected(message, change, table))
-			has_all = has_all_rows(connection, change->conflicts);
+			has_all = is_explained_by_arbiters(connection, change);
 		if (code == ER_DUP_ENTRY && (has_all || is_expected(message, change, table)))
 			continue;
 		kluster_raise_violation(change->relation, change->row,

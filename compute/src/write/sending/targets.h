@@ -29,6 +29,10 @@ typedef struct KlusterConflicts
 	 * that could conflict without being found.
 	 */
 	List *conditions;
+
+	/* Like a search, for arbiters whose rows can be in other partitions; NULL: there are none. */
+	bool (*finds_rival)(void *argument, TupleTableSlot *row);
+	void *argument;
 } KlusterConflicts;
 
 /* The UPDATE or DELETE for one row of a batch. */
