@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { packageRoot } from '../../src/base/system/package-root.ts';
 import { ensureHome, homeAt, type Home } from '../../src/control/manager/home.ts';
-import { leftProcesses } from '../../test/support/leftovers.ts';
+import { endProcess, leftProcesses } from '../../test/support/leftovers.ts';
 import type { MachineNetwork } from '../../test/support/machines/machine-network.ts';
 import { shareTemplates } from '../support/shared-templates.ts';
 import { endAll } from '../support/workspace.ts';
@@ -51,7 +51,7 @@ export class VanishingMachine {
     const { directory } = this.home;
     const found = await leftProcesses({ id: directory, directory }, 0);
     await this.#network.cut(this.hostaddr);
-    for (const { pid } of found) process.kill(pid, 'SIGKILL');
+    await Promise.all(found.map(endProcess));
     await endAll(directory);
   }
 
