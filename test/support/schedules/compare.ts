@@ -46,7 +46,13 @@ async function compare(
     const [found, expected] = [events.at(-1), model[events.length - 1]];
     if (found === undefined || expected === undefined || isSameEvent(found, expected))
       return { events, difference: undefined };
-    difference = { schedule, before: events.slice(0, -1), expected, found };
+    difference = {
+      schedule,
+      before: events.slice(0, -1),
+      expected,
+      found,
+      later: model.slice(events.length),
+    };
     if (needsSerialOrder(difference))
       return { events, difference: { ...difference, end: await playToEnd(stage, schedule.layout, model) } };
     if (isKnown(kindOf(difference))) break;

@@ -15,6 +15,8 @@ export interface Difference {
   readonly before: readonly Event[];
   readonly expected: Event;
   readonly found: Event;
+  /** What follows `expected` on PostgreSQL. */
+  readonly later: readonly Event[];
   /** If `needsSerialOrder`. */
   readonly end?: End;
 }
@@ -22,6 +24,7 @@ export interface Difference {
 /** A statement with another answer. */
 interface Symptom extends Difference {
   readonly statement: string;
+  readonly session: number;
   readonly postgres: Answer;
   readonly cluster: Answer;
   /** The events of its transaction, and of the open transactions of the other sessions. */
@@ -73,6 +76,10 @@ const waitsForGap = ({ found }: Symptom): boolean =>
 const failsForDependencies = ({ postgres }: Symptom): boolean =>
   postgres.message?.includes('read/write dependencies') === true;
 
+/** The answer that ends the statement's wait on PostgreSQL. */
+const answerAfterWait = ({ later, session }: Symptom): string | undefined =>
+  later.map(({ answers }) => answers.get(session)?.text).find((text) => text !== waits);
+
 /** For rare kinds, whose symptoms would also fit other faults. */
 const inSeeds =
   (...seeds: readonly number[]) =>
@@ -112,8 +119,16 @@ const knownKinds: Readonly<Record<string, (symptom: Symptom) => boolean>> = {
     [...symptom.before, symptom.found].some(({ text }) => /\bset (?:.*, )?n = /.test(text)) &&
     (meetsLock(symptom) ||
       (symptom.statement.includes('for key share') && symptom.cluster.text === 'ERROR 40001')),
-  'a statement locks rows before their turn': inSeeds(2196, 3906),
+  'a statement locks rows before their turn': inSeeds(2196, 2618, 3637, 3906),
+  'a row breaks a policy before the wait for an earlier one, after which PostgreSQL fails too': (symptom) =>
+    symptom.postgres.text === waits &&
+    symptom.cluster.text === 'ERROR 42501' &&
+    ['ERROR 42501', 'ERROR 40001'].includes(answerAfterWait(symptom) ?? ''),
   'with a snapshot, FOR KEY SHARE takes an update for a conflict only if it has waited': inSeeds(2004, 4730),
+  'the check of a foreign key reads the newest referencing rows': inSeeds(3696),
+  'a second update of a row does not lock its unchanged parent': inSeeds(3017),
+  // PostgreSQL comes to an updated row last. The commit fails in that order.
+  'SET DEFAULT meets its deleted parent in the order of the primary key': inSeeds(827),
   '40001 for a read after the reuse of a primary key of the snapshot': ({ cluster }) =>
     cluster.message?.endsWith('was reused') === true,
   'PostgreSQL waits for the newer version of a row in spite of NOWAIT or SKIP LOCKED': ({
@@ -133,7 +148,7 @@ function symptomsOf(difference: Difference): readonly Symptom[] {
     ];
     if (postgres === undefined || cluster === undefined || postgres.text === cluster.text) return [];
     const others = transactions.filter((other) => other !== own);
-    return [{ ...difference, statement: own.at(-1)?.text ?? '', postgres, cluster, own, others }];
+    return [{ ...difference, statement: own.at(-1)?.text ?? '', session, postgres, cluster, own, others }];
   });
 }
 
