@@ -102,6 +102,9 @@ function instanceRoutes(server: FastifyInstance, { instances, exporters }: Route
     await instances.find(idOf(params)).restoreSetting(parseBody(FormerSettingBody, body));
     return {};
   });
+  server.get<WithId>('/v1/instances/:id/disk-use', async ({ params }) =>
+    capabilityOf(instances.find(idOf(params)).engine, 'copies').diskUse(),
+  );
   server.post<WithId>('/v1/instances/:id/exporter', async ({ params }) => exporters.reopen(idOf(params)));
   server.put<WithId>('/v1/instances/:id/cpu-limit', async ({ params, body }) => ({
     limit: await instances.find(idOf(params)).setCpuLimit(parseBody(CpuLimitRequest, body).limit),

@@ -7,6 +7,7 @@ import { isDeadlineError, linkedSignal, withDeadline } from '../core/abort.ts';
 import type {
   AgentDescription,
   AgentEvent,
+  DiskUse,
   ExporterView,
   FormerSetting,
   InstanceSize,
@@ -37,7 +38,15 @@ import { seal, unseal, type ExchangedPurpose } from '../core/trust/seal.ts';
 import type { MachineIdentity, SignedCertificate } from '../core/trust/server-certificates.ts';
 import { tablePass, type TablePass } from '../core/trust/table-pass.ts';
 import { AgentConnection, type AgentClientOptions } from './agent-connection.ts';
-import { certificateMs, engineMs, exporterMs, fileMs, logReadingMs, quickMs } from './agent-deadlines.ts';
+import {
+  certificateMs,
+  diskUseMs,
+  engineMs,
+  exporterMs,
+  fileMs,
+  logReadingMs,
+  quickMs,
+} from './agent-deadlines.ts';
 import { readEvents } from './agent-events.ts';
 import { withReport } from './call-text.ts';
 import type { FileContent, FileRequest, MachineFile } from '../core/diagnostics/machine-files.ts';
@@ -142,6 +151,14 @@ export class AgentClient {
   /** @throws KlusterError instance_not_found */
   async instance(id: InstanceId, options?: CallOptions): Promise<InstanceView> {
     return this.#call({ method: 'GET', path: instancePath(id), deadlineMs: quickMs }, options);
+  }
+
+  /** Agents of earlier versions refuse it. */
+  async diskUse(id: InstanceId, options?: CallOptions): Promise<DiskUse> {
+    return this.#call(
+      { method: 'GET', path: `${instancePath(id)}/disk-use`, deadlineMs: diskUseMs },
+      options,
+    );
   }
 
   /** Creates the instance, or continues its creation; resolves when it accepts sessions. */

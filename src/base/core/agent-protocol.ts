@@ -23,6 +23,7 @@ import type { Json, JsonObject } from './json.ts';
  *   POST   /v1/instances/:id/save-transactions SaveTransactionsRequest → SavedTransactions
  *   POST   /v1/instances/:id/restore-setting   FormerSetting → {}; refused while the process runs
  *   GET    /v1/instances/:id/table-file?name=&offset=  the next bytes of the file of a table, none at its end
+ *   GET    /v1/instances/:id/disk-use          DiskUse of a storage node; its server need not answer
  *   POST   /v1/instances/:id/exporter          → ExporterView: its metrics are served anew, and read once
  *   PUT    /v1/instances/:id/cpu-limit         { limit: CpuLimit | null } → { limit } as read back from the kernel
  *   PUT    /v1/instances/:id/size              InstanceSize → {}: for the next start; a pooler uses it at once
@@ -337,6 +338,16 @@ export interface PathSpace {
   readonly totalMb: number;
   readonly usedMb: number;
   readonly availableMb: number;
+  /** Equal for the paths of a machine that share their free space. Absent if the agent cannot tell, or is of an earlier version. */
+  readonly fileSystem?: string;
+}
+
+/** The sizes of the files of a storage node. */
+export interface DiskUse {
+  /** What a copy of the node gets: no logs, and no temporary tables. */
+  readonly dataBytes: number;
+  /** What the deletion of the data frees in each directory of the node. Without the redo log, which new data need again. */
+  readonly directories: readonly { readonly path: string; readonly bytes: number }[];
 }
 
 /** Directories and processes below base directories that belong to no instance of the agent. */

@@ -1,4 +1,5 @@
 import type {
+  DiskUse,
   FormerSetting,
   InstanceStanding,
   SavedTransactions,
@@ -166,6 +167,8 @@ export interface DataCopies {
   ask<T>(work: (session: SqlSession) => Promise<T>, signal: AbortSignal): Promise<T>;
   /** The data themselves, in the layout of a copy. The engine must not run. It need not be able to start. */
   files(): Promise<readonly DataFile[]>;
+  /** Measures the files without the engine, so that none of its locks can block it. */
+  diskUse(): Promise<DiskUse>;
   /**
    * Creates the data of an instance from a copy, instead of `populate` and the first start. `fill` writes the
    * files of the copy into the given directory. Then `open` can work on the engine, which has only the

@@ -179,17 +179,33 @@ export interface FoundFile {
 }
 
 /** All files below a directory of an engine user; links, sockets and the like are left out. */
-export async function filesBelow(root: string, below = ''): Promise<readonly FoundFile[]> {
+export const filesBelow = (root: string, below = ''): Promise<readonly FoundFile[]> =>
+  findFiles(root, below, (work) => work);
+
+/** Like `filesBelow`, while a server works there: what is deleted meanwhile is left out. */
+export const changingFilesBelow = (root: string): Promise<readonly FoundFile[]> =>
+  findFiles(root, '', unlessMissing);
+
+async function findFiles(
+  root: string,
+  below: string,
+  attempt: <T>(work: Promise<T>) => Promise<T | undefined>,
+): Promise<readonly FoundFile[]> {
   const files: FoundFile[] = [];
   const directories: string[] = [];
-  await inDirectory(join(root, below), async (directory) => {
-    for (const entry of await readdir(directory.at('.'), { withFileTypes: true })) {
-      const path = join(below, entry.name);
-      if (entry.isDirectory()) directories.push(path);
-      if (entry.isFile()) files.push({ path, bytes: (await lstat(directory.at(entry.name))).size });
-    }
-  });
-  for (const directory of directories) files.push(...(await filesBelow(root, directory)));
+  await attempt(
+    inDirectory(join(root, below), async (directory) => {
+      for (const entry of await readdir(directory.at('.'), { withFileTypes: true })) {
+        const path = join(below, entry.name);
+        if (entry.isDirectory()) directories.push(path);
+        const found = entry.isFile() ? await attempt(lstat(directory.at(entry.name))) : undefined;
+        if (found !== undefined) files.push({ path, bytes: found.size });
+      }
+    }),
+  );
+  // One by one, because a database can have more files than a call can have arguments.
+  for (const directory of directories)
+    for (const file of await findFiles(root, directory, attempt)) files.push(file);
   return files;
 }
 

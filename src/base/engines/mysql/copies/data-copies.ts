@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import Type from 'typebox';
 import Value from 'typebox/value';
-import type { Account } from '../../../core/agent-protocol.ts';
+import type { Account, DiskUse } from '../../../core/agent-protocol.ts';
 import type { MysqlInstanceSpec } from '../spec.ts';
 import { KlusterError } from '../../../core/errors/kluster-error.ts';
 import type { InstanceId } from '../../../core/ids.ts';
@@ -35,6 +35,7 @@ import { dropForeignChannels, replicationChannel } from '../replication/channel.
 import { ClonePace } from '../clone-pace.ts';
 import { requireSoundPages } from './damaged-pages.ts';
 import { mysqlDialect } from '../dialect.ts';
+import { diskUseOf } from './disk-use.ts';
 import { recreateEmptyDatabases } from './empty-databases.ts';
 import { groupChannel } from '../replication/group.ts';
 import { executedGtids } from '../replication/gtid.ts';
@@ -168,6 +169,10 @@ export class MysqlCopies implements DataCopies {
       (await filesBelow(root, below)).map((one) => ({ ...one, file: join(root, one.path) }));
     const all = [...(await found(data)), ...(redo === data ? [] : await found(redo, redoDirectory))];
     return all.filter(({ path }) => !temporaryFiles.test(path));
+  }
+
+  async diskUse(): Promise<DiskUse> {
+    return diskUseOf(this.#input.layout);
   }
 
   async install(
