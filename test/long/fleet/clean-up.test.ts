@@ -389,7 +389,7 @@ it('healing leaves a manager that answers', async () => {
       members: async () => [self, spare],
       isReady: async () => isReady,
     };
-    const scope = { services: { ...cluster.services, managers }, signal };
+    const scope = { services: { ...cluster.services, managers }, signal, note: () => Promise.resolve() };
     const { manager } = await surveyReplacement(scope, await readFleet(catalog, signal), {
       hostaddr: spare.hostaddr,
       while_dead: true,

@@ -1,43 +1,60 @@
-import type { PathSpace } from '../../../base/core/agent-protocol.ts';
+import type { DiskUse } from '../../../base/core/agent-protocol.ts';
+import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import type { ShardId } from '../../../base/core/ids.ts';
+import { colonAddress } from '../../../base/core/model.ts';
 import { dataBytes } from '../../../base/engines/mysql/copies/data-copies.ts';
-import { EngineSqlError } from '../../../base/engines/sql-error.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
-import type { HostPort } from '../../../base/core/model.ts';
 import type { StepContext } from '../../jobs/plan.ts';
-import type { Services } from '../../jobs/services.ts';
-import { readShard, type ShardNow } from './shard-now.ts';
+import { isAway, type Services } from '../../jobs/services.ts';
+import { readShard, type NodePlace, type ShardNow } from './shard-now.ts';
+
+export type SizeContext = Pick<StepContext<Services>, 'services' | 'signal' | 'note'>;
 
 /** DDL that waits for an acknowledgement can block the question for the size, and only a new replica ends this wait. */
 const sizeLimit = { timeoutMs: 15_000 };
 
-/** Null if the server does not tell it. */
+/** Two ways to the same number of bytes. */
+export interface Measure {
+  ofFiles(use: DiskUse): number;
+  ofServer(session: SqlSession, limit: typeof sizeLimit): Promise<number>;
+}
+
+export const copiedData: Measure = { ofFiles: (use) => use.dataBytes, ofServer: dataBytes };
+
+/**
+ * The agent measures the files, which no lock of the server can prevent. The server is asked only if its agent is away or
+ * of an earlier version. An unknown size stops no job, because the job may be the repair that the shard waits for.
+ * @returns null if neither tells it; then the job has a note
+ */
 export async function sizeMb(
+  context: SizeContext,
   { access }: ShardNow,
-  node: HostPort,
-  signal: AbortSignal,
-  read: (session: SqlSession, limit: { readonly timeoutMs: number }) => Promise<number> = dataBytes,
+  node: NodePlace,
+  measure: Measure,
 ): Promise<number | null> {
-  try {
-    return Math.ceil((await access.mysql(node, signal, (session) => read(session, sizeLimit))) / 2 ** 20);
-  } catch (error) {
-    signal.throwIfAborted();
-    if (error instanceof EngineSqlError) return null;
-    throw error;
+  const { services, signal } = context;
+  const ofFiles = async (): Promise<number> =>
+    measure.ofFiles(await services.agents.of(node).diskUse(node.instanceId, { signal }));
+  const ofServer = (): Promise<number> =>
+    access.mysql(node, signal, (session) => measure.ofServer(session, sizeLimit));
+  const reasons: string[] = [];
+  for (const ask of isAway(services.liveness, node) ? [ofServer] : [ofFiles, ofServer]) {
+    try {
+      return Math.ceil((await ask()) / 2 ** 20);
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!(error instanceof KlusterError)) throw error;
+      reasons.push(errorText(error));
+    }
   }
+  await context.note(
+    `the size of ${colonAddress(node)} is unknown, so a disk may lack room for the copy: ${reasons.join('; ')}`,
+  );
+  return null;
 }
 
-/** The size of a copy of the shard; 0 if it is unknown. */
-export async function shardDataMb(
-  { services, signal }: Pick<StepContext<Services>, 'services' | 'signal'>,
-  id: ShardId,
-): Promise<number> {
-  const now = await readShard(services, id, signal);
-  return (await sizeMb(now, now.primary, signal)) ?? 0;
+/** The size of a copy of the shard; 0, with a note of the job, if it is unknown. */
+export async function shardDataMb(context: SizeContext, id: ShardId): Promise<number> {
+  const now = await readShard(context.services, id, context.signal);
+  return (await sizeMb(context, now, now.primary, copiedData)) ?? 0;
 }
-
-/** The innermost of a machine's directories that has the file. */
-export const diskOf = (paths: readonly PathSpace[], file: string): PathSpace | undefined =>
-  paths
-    .toSorted((one, other) => other.path.length - one.path.length)
-    .find(({ path }) => file.startsWith(`${path}/`));

@@ -2,11 +2,12 @@ import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { colonAddress } from '../../../base/core/model.ts';
 import { architectureRefusal } from '../../../base/core/placement/architecture.ts';
 import { binaryLogs } from '../../../base/engines/mysql/replication/binary-logs.ts';
-import { numberOf, textOf, type SqlSession } from '../../../base/engines/sql.ts';
+import { numberOf, textOf } from '../../../base/engines/sql.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { sourceRefusal } from './clone-source.ts';
-import { diskOf, sizeMb } from './disk-use.ts';
+import { copiedData, sizeMb, type Measure, type SizeContext } from './disk-use.ts';
+import { diskOf, isSameDisk } from './disks.ts';
 import { versionForCopy } from './node-versions.ts';
 import type { NodePlace, ShardNow } from './shard-now.ts';
 
@@ -28,7 +29,7 @@ const refused = ({ source, target }: Copy, why: string): KlusterError =>
  * For a node that is replaced by a copy of the present data of `source`.
  * @throws KlusterError clone_refused
  */
-export async function requireRebuild(context: Context, now: ShardNow, copy: Copy): Promise<void> {
+export async function requireRebuild(context: SizeContext, now: ShardNow, copy: Copy): Promise<void> {
   await requireProcessor(context, copy);
   const why =
     (await sourceRefusal(now, copy.source, context.signal)) ?? (await lackOfRoom(context, now, copy));
@@ -62,44 +63,40 @@ async function requireProcessor({ services, signal }: Context, copy: Copy): Prom
 }
 
 /** Only a certain lack counts: a refusal may leave the shard without a replica. */
-async function lackOfRoom(
-  { services, signal }: Context,
+export async function lackOfRoom(
+  context: SizeContext,
   now: ShardNow,
   { source, target }: Copy,
 ): Promise<string | null> {
+  const { services, signal } = context;
   const agent = services.agents.of(target);
   const { datadir } = await agent.instance(target.instanceId, { signal });
   const { paths } = await agent.stats({ signal });
   const disk = diskOf(paths, datadir);
-  const neededMb = await sizeMb(now, source, signal);
+  const neededMb = await sizeMb(context, now, source, copiedData);
   if (disk === undefined || neededMb === null || neededMb <= disk.availableMb) return null;
-  // Agents do not name file systems. Directories of one show the same size.
-  const isOnDisk = (file: string): boolean => {
-    const { usedMb, availableMb } = diskOf(paths, file) ?? disk;
-    return Math.abs(usedMb + availableMb - disk.usedMb - disk.availableMb) <= 2;
-  };
-  const roomMb =
-    disk.availableMb +
-    ((await sizeMb(now, target, signal, (session, limit) => freedBytes(session, limit, isOnDisk))) ??
-      disk.usedMb);
+  const freed = freedData((file) => isSameDisk(diskOf(paths, file) ?? disk, disk));
+  const roomMb = disk.availableMb + ((await sizeMb(context, now, target, freed)) ?? disk.usedMb);
   if (neededMb <= roomMb) return null;
   return `the copy needs ${String(neededMb)} MiB, but ${disk.path} has at most ${String(roomMb)} MiB for it: free disk space there`;
 }
 
-async function freedBytes(
-  session: SqlSession,
-  limit: { readonly timeoutMs: number },
-  isOnDisk: (file: string) => boolean,
-): Promise<number> {
-  const [own = {}] = await session.query(
-    'SELECT SUM(FILE_SIZE) AS bytes, @@log_bin_basename AS logs FROM information_schema.INNODB_TABLESPACES',
-    limit,
-  );
-  if (!isOnDisk(textOf(own, 'logs'))) return numberOf(own, 'bytes');
-  const sizes = [
-    numberOf(own, 'bytes'),
-    ...(await binaryLogs(session)).map(({ bytes }) => bytes),
-    ...(await session.query('SHOW REPLICA STATUS')).map((row) => numberOf(row, 'Relay_Log_Space')),
-  ];
-  return sizes.reduce((sum, bytes) => sum + bytes);
-}
+const sum = (sizes: readonly number[]): number => sizes.reduce((total, bytes) => total + bytes, 0);
+
+/** What the deletion of a node's data frees on the disk of these data. */
+const freedData = (isOnDisk: (file: string) => boolean): Measure => ({
+  ofFiles: ({ directories }) =>
+    sum(directories.filter(({ path }) => isOnDisk(path)).map(({ bytes }) => bytes)),
+  async ofServer(session, limit) {
+    const [own = {}] = await session.query(
+      'SELECT SUM(FILE_SIZE) AS bytes, @@log_bin_basename AS logs FROM information_schema.INNODB_TABLESPACES',
+      limit,
+    );
+    if (!isOnDisk(textOf(own, 'logs'))) return numberOf(own, 'bytes');
+    return sum([
+      numberOf(own, 'bytes'),
+      ...(await binaryLogs(session)).map(({ bytes }) => bytes),
+      ...(await session.query('SHOW REPLICA STATUS')).map((row) => numberOf(row, 'Relay_Log_Space')),
+    ]);
+  },
+});

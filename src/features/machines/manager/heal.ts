@@ -71,7 +71,9 @@ async function heal(
   { hostaddr, fleet, healing }: Patient,
   signal: AbortSignal,
 ): Promise<JobView | null> {
-  const { servers, manager, missing } = await surveyReplacement({ services, signal }, fleet, {
+  // The job surveys again, and keeps its notes.
+  const note = (): Promise<void> => Promise.resolve();
+  const { servers, manager, missing } = await surveyReplacement({ services, signal, note }, fleet, {
     hostaddr,
     while_dead: true,
   });

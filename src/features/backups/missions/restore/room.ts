@@ -1,7 +1,8 @@
+import type { PathSpace } from '../../../../base/core/agent-protocol.ts';
 import { violationsError } from '../../../../base/core/errors/kluster-error.ts';
 import { shardId } from '../../../../base/core/ids.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
-import { diskOf } from '../../../../control/missions/nodes/disk-use.ts';
+import { diskOf, isSameDisk } from '../../../../control/missions/nodes/disks.ts';
 import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
 import { restoreViolation } from './choose-backup.ts';
 import type { Placement } from './placement.ts';
@@ -15,21 +16,27 @@ export async function requireRoomForImages(
   target: number,
   { shards }: Placement,
 ): Promise<void> {
-  const needed = new Map<string, { readonly neededMb: number; readonly availableMb: number }>();
+  const machines = new Map<string, readonly PathSpace[]>();
+  const needs: { readonly hostaddr: string; readonly disk: PathSpace; neededMb: number }[] = [];
   for (const { id, image } of shards) {
     for (const node of (await readShard(services, shardId(id), signal)).nodes) {
+      const { hostaddr } = node;
       const agent = services.agents.of(node);
       const { datadir } = await agent.instance(node.instanceId, { signal });
-      const disk = diskOf((await agent.stats({ signal })).paths, datadir);
+      // Once for each machine, because only the sizes of one moment can be compared.
+      const paths = machines.get(hostaddr) ?? (await agent.stats({ signal })).paths;
+      machines.set(hostaddr, paths);
+      const disk = diskOf(paths, datadir);
       if (disk === undefined) continue;
-      const place = `${disk.path} on ${node.hostaddr}`;
-      const neededMb = (needed.get(place)?.neededMb ?? 0) + Math.ceil(image.bytes / 2 ** 20);
-      needed.set(place, { neededMb, availableMb: disk.availableMb });
+      const neededMb = Math.ceil(image.bytes / 2 ** 20);
+      const known = needs.find((need) => need.hostaddr === hostaddr && isSameDisk(need.disk, disk));
+      if (known === undefined) needs.push({ hostaddr, disk, neededMb });
+      else known.neededMb += neededMb;
     }
   }
-  for (const [place, { neededMb, availableMb }] of needed) {
-    if (neededMb <= availableMb) continue;
-    const rule = `must have room for the data: ${place} has ${String(availableMb)} MiB free, and needs ${String(neededMb)}`;
+  for (const { hostaddr, disk, neededMb } of needs) {
+    if (neededMb <= disk.availableMb) continue;
+    const rule = `must have room for the data: ${disk.path} on ${hostaddr} has ${String(disk.availableMb)} MiB free, and needs ${String(neededMb)}`;
     throw violationsError([restoreViolation('dst_cluster_id', target, rule)]);
   }
 }

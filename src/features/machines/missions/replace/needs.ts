@@ -1,7 +1,6 @@
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { metadataClusterId } from '../../../../base/core/ids.ts';
 import type { Cluster, ComputeNode, StorageNode } from '../../../../base/core/model.ts';
-import { dataBytes } from '../../../../base/engines/mysql/copies/data-copies.ts';
 import { metadataDemand } from '../../../../control/missions/add-nodes/metadata-sizing.ts';
 import { whyIrreplaceableIfAlive } from '../../../../control/missions/clusters/local-data.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
@@ -10,6 +9,7 @@ import { largestGroup } from '../../../../control/missions/add-nodes/prepare.ts'
 import { isPaired } from '../../../../control/missions/clusters/await-standby.ts';
 import { wantedMysqlProxy } from '../../../../control/missions/clusters/proxy-settings.ts';
 import { findWholeCluster, type WholeCluster } from '../../../../control/missions/clusters/whole-cluster.ts';
+import { shardDataMb } from '../../../../control/missions/nodes/disk-use.ts';
 import { answerOf } from '../../../../control/missions/nodes/held-by-others.ts';
 import { shardArchitecture, shardVersion } from '../../../../control/missions/nodes/node-versions.ts';
 import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
@@ -17,8 +17,8 @@ import { nodeSizing, type NodeSizing } from '../../../../control/missions/placin
 import type { Need } from './room.ts';
 
 export type Scope = Pick<Context, 'services' | 'signal'>;
+export type SurveyScope = Scope & Pick<Context, 'note'>;
 
-const mebibyte = 2 ** 20;
 const limits = { connectTimeoutMs: 3000 };
 
 const refusal = (why: string): KlusterError => new KlusterError('replacement_refused', why);
@@ -73,23 +73,25 @@ async function requireMovable(scope: Scope, { cluster, settings }: WholeCluster)
 }
 
 /** @throws KlusterError replacement_refused if there is nothing to copy */
-export async function storageNeed(scope: Scope, node: StorageNode): Promise<Omit<Need, 'peers'>> {
+export async function storageNeed(scope: SurveyScope, node: StorageNode): Promise<Omit<Need, 'peers'>> {
   const { services, signal } = scope;
   const { cluster, access, primary, nodes } = await readShard(services, node.shardId, signal);
   const whole = cluster.id === metadataClusterId ? null : await wholeOf(scope, cluster.id);
   if (whole !== null && cluster.haMode === 'no_rep') await requireMovable(scope, whole);
   if (cluster.haMode === 'mgr' && nodes.length >= largestGroup)
     throw refusal('its group can have no further member: delete one first');
-  const bytes = await answerOf(signal, () => access.mysql(primary, signal, dataBytes, limits));
-  if (bytes === null && cluster.haMode === 'no_rep')
+  const answer = await answerOf(signal, () =>
+    access.mysql(primary, signal, (session) => session.query('SELECT 1'), limits),
+  );
+  if (answer === null && cluster.haMode === 'no_rep')
     throw refusal(
       'it does not answer, and has no replica: start the machine, or restore a backup of the cluster',
     );
-  if (bytes === null) {
+  if (answer === null) {
     const why = services.shards.lastDiagnosis(node.shardId)?.reason ?? 'its primary does not answer';
     throw refusal(`the shard must fail over first: ${why}`);
   }
-  const dataMb = Math.ceil(bytes / mebibyte);
+  const dataMb = await shardDataMb(scope, node.shardId);
   const { memoryMb, diskMb } = whole === null ? metadataDemand(dataMb) : sizingOf(whole, dataMb).storage;
   return {
     machineType: 'storage',

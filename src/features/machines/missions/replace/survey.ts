@@ -11,7 +11,7 @@ import { earlierSuccessors } from '../../catalog/successors.ts';
 import { spareNodes } from '../../core/redundancy.ts';
 import { clusterName, replicationOf, serversOn, shardName, type Fleet } from '../../queries/fleet.ts';
 import { clusterGroup, machineServerOf } from '../steps.ts';
-import { computeNeed, storageNeed, type Scope } from './needs.ts';
+import { computeNeed, storageNeed, type Scope, type SurveyScope } from './needs.ts';
 import type { ReplacedManager, ReplacedServer, ReplaceParas, ReplacePrepared } from './parameters.ts';
 import { Room, type Need } from './room.ts';
 
@@ -34,7 +34,7 @@ type Wish = Pick<ReplaceParas, 'hostaddr' | 'to' | 'while_dead'>;
 
 /** Decides where each server of the machine is rebuilt. Changes nothing. */
 export async function surveyReplacement(
-  scope: Scope,
+  scope: SurveyScope,
   fleet: Fleet,
   wish: Wish,
 ): Promise<Omit<ReplacePrepared, 'former'>> {
@@ -95,7 +95,7 @@ function reasonOf(error: unknown, signal: AbortSignal): string {
  * A cluster without a compute node comes first, then the shards by the number of nodes that may still fail. Further compute nodes
  * come last, because their jobs may have to wait for others.
  */
-function leavingServers(scope: Scope, { shards, trees }: Fleet, wish: Wish): readonly Leaving[] {
+function leavingServers(scope: SurveyScope, { shards, trees }: Fleet, wish: Wish): readonly Leaving[] {
   const { hostaddr: address } = wish;
   const isThere = ({ hostaddr }: { readonly hostaddr: string }): boolean => hostaddr === address;
   const stays = (server: Peer): boolean => !isThere(server) && works(scope, server);
