@@ -96,6 +96,13 @@ export const backupErrors = {
     meaning: 'A machine has too little free disk space for the copy with which a backup begins.',
     hint: 'Free space in the directory named in the message: the copy is as large as the data of the server.',
   },
+  no_room_for_restore: {
+    code: 70516,
+    status: 507,
+    meaning:
+      'A machine has too little free disk space for the copy of the old metadata that a restore reads.',
+    hint: 'Free space in the directory named in the message: the copy is as large as the metadata in the backup.',
+  },
   backup_under_way: {
     code: 70522,
     status: 409,

@@ -8,6 +8,10 @@ import { ImageStore, type ImagePlace } from '../../vault/image/image-store.ts';
 import { withBackupPlace } from './backup-place.ts';
 import { fetchInProcess } from './image-process.ts';
 import { replayArchive } from './replay-archive.ts';
+import { requireRoom } from './require-room.ts';
+
+/** In MB; for the logs of the temporary server, and for the server beside it, which keeps writing. */
+const spareMb = 512;
 
 interface PastOrder {
   /** The server whose machine and accounts are used. */
@@ -30,7 +34,10 @@ export interface PastServer {
   ) => Promise<T>;
 }
 
-/** Restores an image and the logs after it for `work`, and deletes the server afterwards. */
+/**
+ * Restores an image and the logs after it for `work`, and deletes the server afterwards.
+ * @throws KlusterError no_room_for_restore
+ */
 export function withPastServer<T>(
   { signal, instances, secret, report }: OperationContext,
   { instanceId, place, image, until }: PastOrder,
@@ -40,15 +47,26 @@ export function withPastServer<T>(
   const progress = (done: number, total: number): void => {
     report({ doing: 'fetching', done, total });
   };
-  return withPlace(place, async (opened) =>
-    copiesOf(instances, instanceId).tryOut(
+  return withPlace(place, async (opened) => {
+    const { bytes, version } = await new ImageStore(opened).manifest(image, signal);
+    const {
+      engine: { datadir },
+      record,
+    } = instances.find(parseId(instanceId));
+    return copiesOf(instances, instanceId).tryOut(
       {
         purpose: 'restore',
-        version: (await new ImageStore(opened).manifest(image, signal)).version,
+        version,
         // A stopped instance only lends its directory, and is not updated with the servers that wrote the logs.
-        isOwn: instances.find(parseId(instanceId)).record.desired === 'running',
-        fill: (directory) =>
-          fetchInProcess({ place, secret, image, directory, isPatient: false, report: progress }, signal),
+        isOwn: record.desired === 'running',
+        fill: async (directory) => {
+          // Only now the copy of an interrupted run is deleted.
+          await requireRoom({ directory: datadir, bytes, spareMb, error: 'no_room_for_restore' });
+          await fetchInProcess(
+            { place, secret, image, directory, isPatient: false, report: progress },
+            signal,
+          );
+        },
         work: async (engine) => {
           const replayUntil = (time: number): Promise<void> =>
             replayArchive(engine, { place: opened, until: time, report }, signal);
@@ -57,6 +75,6 @@ export function withPastServer<T>(
         },
       },
       signal,
-    ),
-  );
+    );
+  });
 }

@@ -8,7 +8,7 @@ export interface NeededRoom {
   readonly bytes: number;
   /** In MB; stays free for the servers of the machine. */
   readonly spareMb: number;
-  readonly error: 'no_room_for_copy' | 'no_room_for_trial';
+  readonly error: 'no_room_for_copy' | 'no_room_for_restore' | 'no_room_for_trial';
 }
 
 /** @throws KlusterError of the kind `error` when the disk has too little free space */
