@@ -2,7 +2,13 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { AgentClient } from '../../../src/base/client/agent.ts';
 import { hasCode } from '../../../src/base/core/errors/has-code.ts';
+import { dataBytes } from '../../../src/base/engines/mysql/copies/data-copies.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { numberOf } from '../../../src/base/engines/sql.ts';
+import { machineSecret } from '../../../src/control/manager/secrets.ts';
+import { CatalogProbe } from '../../support/catalog/catalog-probe.ts';
 import { timeAfterCommits } from '../../support/time-after-commits.ts';
 import { loginAt, one, sqlAt, Tour } from '../../support/tours/tour.ts';
 
@@ -74,6 +80,22 @@ afterAll(async () => {
   }
 });
 
+test('the agent finds the size in the files that the server tells', async () => {
+  const { home } = tour.installation;
+  const probe = await CatalogProbe.open(home);
+  onTestFinished(() => probe.close());
+  const { hostaddr, port, agentPort, instanceId } = one(
+    (await probe.cluster(Number(tour.id))).shards[0],
+  ).primary;
+  const epoch = numberOf(one((await probe.rows('SELECT epoch FROM kluster_leadership'))[0]), 'epoch');
+  const secret = await machineSecret(home);
+  const agent = new AgentClient({ hostaddr, port: agentPort, secret, epoch: () => epoch });
+  const login = { hostaddr, port, ...(await probe.account(Number(tour.id), 'management')) };
+  const told = await withMysql(login, AbortSignal.timeout(60_000), dataBytes);
+  expect(told).toBeGreaterThan(100_000_000);
+  expect((await agent.diskUse(instanceId)).dataBytes / told).toBeCloseTo(1, 1);
+});
+
 test('the servers of a backup and of its test are small, and drop their binary logs', async () => {
   const [copy, trial] = [watchCopies('copy'), watchCopies('trial')];
   await tour.change('manual_backup_cluster');
@@ -110,9 +132,10 @@ test('a restore is refused until the disk has room for the images of all nodes',
 });
 
 test('a backup beside large transactions restores all rows', async () => {
-  const updates = ['x', 'y', 'z', 'b'].map((letter) => `UPDATE t SET body = repeat('${letter}', 100000)`);
-  await tour.sql(...updates);
-  await Promise.all([tour.sql(...updates), tour.change('manual_backup_cluster')]);
+  // No letter comes twice, so the rows of any earlier moment differ from the last ones.
+  const update = (letter: string) => `UPDATE t SET body = repeat('${letter}', 100000)`;
+  await tour.sql(...['s', 't', 'u', 'v'].map(update));
+  await Promise.all([tour.sql(...['w', 'x', 'y', 'z'].map(update)), tour.change('manual_backup_cluster')]);
   await tour.change('verify_backup');
   await tour.done('logical_restore', {
     src_cluster_id: tour.id,
@@ -121,7 +144,6 @@ test('a backup beside large transactions restores all rows', async () => {
     new_db_table: 'postgres_$$_public.again',
     restore_time: await timeAfterCommits(),
   });
-  expect(await tour.sql('SELECT count(*)::int AS n FROM t JOIN again USING (id, body)')).toEqual([
-    { n: 1000 },
-  ]);
+  const restored = "SELECT count(*)::int AS n FROM again WHERE body = repeat('z', 100000)";
+  expect(await tour.sql(restored)).toEqual([{ n: 1000 }]);
 });
