@@ -32,6 +32,8 @@ export class ForeignTicks {
   readonly #usesWorkspace: (pid: number) => Promise<boolean>;
   readonly #guests: readonly number[];
   readonly #isOwn = new Map<string, boolean>();
+  /** These inherit the benchmark's orphans, and with them their time. They stay here when a shell between them and it ends. */
+  readonly #reapers = new Set([1]);
   #latest: number | undefined;
   #total = 0;
 
@@ -56,8 +58,7 @@ export class ForeignTicks {
 
   async add(processes: readonly ProcessSample[]): Promise<void> {
     const byPid = new Map(processes.map((one) => [one.pid, one]));
-    // These inherit the benchmark's orphans, and with them their time.
-    const reapers = new Set([1]);
+    const reapers = this.#reapers;
     for (let at = byPid.get(this.#self); at !== undefined; at = byPid.get(at.parent)) reapers.add(at.pid);
     let sum = 0;
     for (const one of processes)

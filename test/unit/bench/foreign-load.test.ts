@@ -66,3 +66,11 @@ it('does not count the benchmark, its servers and the kernel, also after their p
 it('counts another program that gets the id of an ended server', async () => {
   expect(await ticksOf([one(40, self)], [one(40, editor, { startTime: 9, ticks: 3 })])).toBe(3);
 });
+
+it('does not count the earlier children of a shell that the benchmark has left', async () => {
+  const ticks = new ForeignTicks(self, () => Promise.resolve(false));
+  const common = [one(init, 0), one(shell, init, { childTicks: 500 })];
+  await ticks.add([...common, one(self, shell)]);
+  await ticks.add([...common, one(self, init)]);
+  expect(ticks.total).toBe(0);
+});
