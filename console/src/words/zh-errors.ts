@@ -245,6 +245,10 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
     '该存储中没有可用的备份，或缺少应有的备份。',
     '检查存储的地址、路径和备份密钥；find_backups 列出其中的内容。',
   ],
+  no_room_for_restore: [
+    '机器的可用磁盘空间不足，放不下恢复所需的旧元数据副本。',
+    '请释放消息中所指目录的空间。',
+  ],
   no_room_for_copy: [
     '机器的可用磁盘空间不足，无法创建备份开始时所需的数据副本。',
     '在消息所示目录腾出空间：副本与服务器的数据一样大。',
