@@ -8,7 +8,7 @@ import { diskUseOf } from '../../../src/base/engines/mysql/copies/disk-use.ts';
 import { mysqlLayout } from '../../../src/base/engines/mysql/layout.ts';
 import type { MysqlInstanceSpec } from '../../../src/base/engines/mysql/spec.ts';
 import { textOf, type SqlRow, type SqlSession } from '../../../src/base/engines/sql.ts';
-import { isSameDisk } from '../../../src/control/missions/nodes/disks.ts';
+import { isSameDisk } from '../../../src/base/core/placement/disks.ts';
 import { partly } from '../../support/fakes/partly.ts';
 import { ownDirectory } from '../../support/scratch.ts';
 

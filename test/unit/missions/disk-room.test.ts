@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import type { AgentClient } from '../../../src/base/client/agent.ts';
 import type { DiskUse, PathSpace } from '../../../src/base/core/agent-protocol.ts';
 import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
 import { instanceId, metadataClusterId, shardId } from '../../../src/base/core/ids.ts';
@@ -8,6 +9,7 @@ import type { SqlRow, SqlSession } from '../../../src/base/engines/sql.ts';
 import { NodeAccess } from '../../../src/control/catalog/node-access.ts';
 import { metadataDemand } from '../../../src/control/missions/add-nodes/metadata-sizing.ts';
 import type { Context } from '../../../src/control/missions/clusters/orders.ts';
+import { measureSpace } from '../../../src/control/missions/machine/survey.ts';
 import { shardDataMb } from '../../../src/control/missions/nodes/disk-use.ts';
 import { lackOfRoom } from '../../../src/control/missions/nodes/rebuild-check.ts';
 import type { ShardNow } from '../../../src/control/missions/nodes/shard-now.ts';
@@ -194,4 +196,15 @@ describe('a restore of 60 MiB into each of two directories', () => {
     await expect(restore({}, { usedMb: 901, availableMb: 99 })).rejects.toThrow(refusal);
     await expect(restore({}, { usedMb: 890, availableMb: 110 })).resolves.toBeUndefined();
   });
+});
+
+test.each([
+  [{ fileSystem: '1' }, { fileSystem: '1' }, 1],
+  [{}, {}, 1],
+  [{ fileSystem: '1' }, { fileSystem: '2' }, 2],
+])('the space of a machine counts each disk once (%j, %j)', async (one, other, disks) => {
+  const agent = partly<AgentClient>({ pathSpaces: async () => [disk('/a', one), disk('/b', other)] });
+  const directories = { datadir: ['/a', '/b'], logdir: [], walLogDir: [], compDatadir: [] };
+  const { datadir } = await measureSpace(agent, directories, new AbortController().signal);
+  expect(datadir).toEqual({ usedMb: 900 * disks, availableMb: 100 * disks });
 });

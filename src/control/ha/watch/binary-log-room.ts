@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import type { LogServer } from '../../../base/changes/log-stream.ts';
 import { withDeadline } from '../../../base/core/abort.ts';
 import type { AlarmType } from '../../../base/core/api/alarm-json.ts';
@@ -7,6 +6,7 @@ import { groupBy } from '../../../base/core/group-by.ts';
 import { GtidSet } from '../../../base/core/gtid-set.ts';
 import { type ShardId, metadataShardId } from '../../../base/core/ids.ts';
 import { colonAddress } from '../../../base/core/model.ts';
+import { byDisk, diskOf } from '../../../base/core/placement/disks.ts';
 import { eachAtOnce } from '../../../base/core/worker-pool.ts';
 import { Remembered } from '../../catalog/database/changes.ts';
 import type { Problem } from '../../catalog/history/alarms.ts';
@@ -57,9 +57,14 @@ const machinesAtOnce = 8;
 const shardsAtOnce = 4;
 
 interface Disk {
-  readonly path: string;
   readonly totalMb: number;
   availableMb: number;
+}
+
+/** Directories on one disk share its object, so that each sees what the others have freed. */
+interface Directory {
+  readonly path: string;
+  readonly disk: Disk;
 }
 
 interface Watched {
@@ -71,7 +76,7 @@ interface Watched {
 
 interface Round {
   readonly signal: AbortSignal;
-  readonly disksOf: (server: MysqlServer) => readonly Disk[];
+  readonly directoriesOf: (server: MysqlServer) => readonly Directory[];
   readonly readersOf: ReadersOfShard;
   /** Deletions of needed logs, in case that all others leave too little room. */
   readonly lastResorts: { readonly bytes: number; readonly run: () => Promise<void> }[];
@@ -110,36 +115,37 @@ export class BinaryLogRoom {
       ...(await metadataServers(this.#options, signal)),
       ...(await this.#nodes.get(null, signal)),
     ];
-    const disks = new Map<string, readonly Disk[]>();
+    const machines = new Map<string, readonly Directory[]>();
     await eachAtOnce(
       new Map(servers.map((one) => [machineKey(one), one])),
       machinesAtOnce,
       async ([key, one]) => {
         const paths = (await machineRoomOf(this.#options, one, signal))?.paths ?? [];
-        // Without reserved blocks, as in the percentage of df.
-        disks.set(
-          key,
-          paths.map(({ path, usedMb, availableMb }) => ({
-            path,
-            totalMb: usedMb + availableMb,
-            availableMb,
-          })),
-        );
+        const directories = byDisk(paths).flatMap((sharing) => {
+          const [{ usedMb, availableMb }] = sharing;
+          // Without reserved blocks, as in the percentage of df.
+          const disk = { totalMb: usedMb + availableMb, availableMb };
+          return sharing.map(({ path }) => ({ path, disk }));
+        });
+        machines.set(key, directories);
       },
     );
-    const disksOf = (server: MysqlServer): readonly Disk[] => disks.get(machineKey(server)) ?? [];
+    const directoriesOf = (server: MysqlServer): readonly Directory[] =>
+      machines.get(machineKey(server)) ?? [];
     const shards = groupBy(servers, ({ shardId }) => shardId);
     for (const id of this.#shards.keys()) if (!shards.has(id)) this.#shards.delete(id);
     const dueAt = (id: ShardId): number => this.#shards.get(id)?.dueAt ?? 0;
     const chosen = new Map([
-      ...[...shards].filter(([, nodes]) => nodes.flatMap(disksOf).some((disk) => this.#lacking(disk) > 0)),
+      ...[...shards].filter(([, nodes]) =>
+        nodes.flatMap(directoriesOf).some(({ disk }) => this.#lacking(disk) > 0),
+      ),
       ...[...shards]
         .filter(([id]) => dueAt(id) <= performance.now())
         .toSorted(([one], [other]) => dueAt(one) - dueAt(other))
         .slice(0, calmPerRound(shards.size)),
     ]);
     if (chosen.size === 0) return;
-    const round: Round = { signal, disksOf, readersOf: await this.#readers(signal), lastResorts: [] };
+    const round: Round = { signal, directoriesOf, readersOf: await this.#readers(signal), lastResorts: [] };
     await eachAtOnce(chosen, shardsAtOnce, ([id, nodes]) => this.#shard(id, nodes, round));
     for (const { run } of round.lastResorts.toSorted((one, other) => other.bytes - one.bytes)) await run();
   }
@@ -188,10 +194,7 @@ export class BinaryLogRoom {
     round: Round,
   ): Promise<readonly Problem[]> {
     const { logger, leastMb = usualLeastMb } = this.#options;
-    const [disk = { path: '', totalMb: 0, availableMb: 0 }] = round
-      .disksOf(node)
-      .filter(({ path }) => settings.base.startsWith(join(path, '/')))
-      .toSorted((one, other) => other.path.length - one.path.length);
+    const disk = diskOf(round.directoriesOf(node), settings.base)?.disk ?? { totalMb: 0, availableMb: 0 };
     const those = (wanted: Member['state']): readonly ReaderOfLogs[] =>
       members.filter(({ state }) => state === wanted);
     const others = [...those('away'), ...round.readersOf(node)];

@@ -1,6 +1,7 @@
 import type { PathSpace } from '../../../base/core/agent-protocol.ts';
 import type { DirectoryUse, MachineSpace } from '../../catalog/nodes/machines.ts';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
+import { byDisk } from '../../../base/core/placement/disks.ts';
 import type { MachineType } from '../../../base/core/model.ts';
 import { installedVersions } from '../../../base/core/versions/installed-versions.ts';
 import type { AgentClient } from '../../../base/client/agent.ts';
@@ -39,9 +40,9 @@ export interface MachineDirectories {
   readonly compDatadir: readonly string[];
 }
 
-/** Sums the disk use over the paths of one list; `spaces` has every path. */
+/** Sums the use of the disks of one list; `spaces` has every path. */
 function useOf(paths: readonly string[], spaces: readonly PathSpace[]): DirectoryUse {
-  const found = spaces.filter((space) => paths.includes(space.path));
+  const found = byDisk(spaces.filter((space) => paths.includes(space.path))).map(([first]) => first);
   return {
     usedMb: found.reduce((total, space) => total + space.usedMb, 0),
     availableMb: found.reduce((total, space) => total + space.availableMb, 0),

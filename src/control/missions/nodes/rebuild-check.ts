@@ -1,13 +1,13 @@
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { colonAddress } from '../../../base/core/model.ts';
 import { architectureRefusal } from '../../../base/core/placement/architecture.ts';
+import { diskOf, isSameDisk } from '../../../base/core/placement/disks.ts';
 import { binaryLogs } from '../../../base/engines/mysql/replication/binary-logs.ts';
 import { numberOf, textOf } from '../../../base/engines/sql.ts';
 import type { StepContext } from '../../jobs/plan.ts';
 import type { Services } from '../../jobs/services.ts';
 import { sourceRefusal } from './clone-source.ts';
 import { copiedData, sizeMb, type Measure, type SizeContext } from './disk-use.ts';
-import { diskOf, isSameDisk } from './disks.ts';
 import { versionForCopy } from './node-versions.ts';
 import type { NodePlace, ShardNow } from './shard-now.ts';
 

@@ -1,8 +1,8 @@
 import type { PathSpace } from '../../../../base/core/agent-protocol.ts';
 import { violationsError } from '../../../../base/core/errors/kluster-error.ts';
 import { shardId } from '../../../../base/core/ids.ts';
+import { diskOf, isSameDisk } from '../../../../base/core/placement/disks.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
-import { diskOf, isSameDisk } from '../../../../control/missions/nodes/disks.ts';
 import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
 import { restoreViolation } from './choose-backup.ts';
 import type { Placement } from './placement.ts';

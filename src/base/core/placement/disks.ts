@@ -1,10 +1,13 @@
-import type { PathSpace } from '../../../base/core/agent-protocol.ts';
+import type { PathSpace } from '../agent-protocol.ts';
 
 /** The innermost of a machine's directories that has the file. */
-export const diskOf = (paths: readonly PathSpace[], file: string): PathSpace | undefined =>
+export const diskOf = <Directory extends Pick<PathSpace, 'path'>>(
+  paths: readonly Directory[],
+  file: string,
+): Directory | undefined =>
   paths
     .toSorted((one, other) => other.path.length - one.path.length)
-    .find(({ path }) => file.startsWith(`${path}/`));
+    .find(({ path }) => file.startsWith(path.endsWith('/') ? path : `${path}/`));
 
 /** In MiB; servers write while an agent measures its directories. */
 const driftMb = 2;
@@ -17,4 +20,15 @@ export function isSameDisk(one: PathSpace, other: PathSpace): boolean {
   if (one.fileSystem !== undefined || other.fileSystem !== undefined)
     return one.fileSystem === other.fileSystem;
   return one.totalMb === other.totalMb && Math.abs(one.usedMb - other.usedMb) <= driftMb;
+}
+
+/** The directories of one reply of an agent, grouped by their disks. */
+export function byDisk(paths: readonly PathSpace[]): readonly (readonly [PathSpace, ...PathSpace[]])[] {
+  const disks: [PathSpace, ...PathSpace[]][] = [];
+  for (const space of paths) {
+    const disk = disks.find(([first]) => isSameDisk(first, space));
+    if (disk === undefined) disks.push([space]);
+    else disk.push(space);
+  }
+  return disks;
 }
