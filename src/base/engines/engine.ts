@@ -93,6 +93,8 @@ export interface OpenedCopy {
 
 /** A copy that is only opened to look into it. */
 export interface CopyTrial<T> {
+  /** May refuse the trial. The copy of an interrupted one is deleted by then, and nothing is written yet. */
+  readonly begins: () => Promise<void>;
   /** Writes the files into the directory. */
   readonly fill: (directory: string) => Promise<void>;
   /**

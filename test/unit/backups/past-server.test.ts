@@ -14,8 +14,8 @@ test('old metadata are not fetched to a disk without room for them', async () =>
   const manifest = vi.spyOn(ImageStore.prototype, 'manifest');
   onTestFinished(() => manifest.mockRestore());
   manifest.mockResolvedValue(partly({ bytes: 2 ** 50, version: '9.7.0' }));
-  const tryOut: DataCopies['tryOut'] = async ({ fill }) => {
-    await fill(datadir);
+  const tryOut: DataCopies['tryOut'] = async ({ begins }) => {
+    await begins();
     return expect.fail('the image was fetched');
   };
   const context = partly<OperationContext>({

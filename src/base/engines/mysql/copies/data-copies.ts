@@ -208,7 +208,10 @@ export class MysqlCopies implements DataCopies {
     await this.#open(server, use, signal);
   }
 
-  async tryOut<T>({ purpose, version, isOwn, fill, work }: CopyTrial<T>, signal: AbortSignal): Promise<T> {
+  async tryOut<T>(
+    { purpose, version, isOwn, begins, fill, work }: CopyTrial<T>,
+    signal: AbortSignal,
+  ): Promise<T> {
     const { layout, user } = this.#input;
     const own = isOwn ? this.#input.pinned() : undefined;
     const installation = installationForCopy(version, await this.#input.installed(), own);
@@ -220,6 +223,7 @@ export class MysqlCopies implements DataCopies {
       await removeTree(directory);
     };
     await remove();
+    await begins();
     try {
       await makeOwnDirectory(directory, user);
       await makePlaces(trial, user);

@@ -59,14 +59,9 @@ export function withPastServer<T>(
         version,
         // A stopped instance only lends its directory, and is not updated with the servers that wrote the logs.
         isOwn: record.desired === 'running',
-        fill: async (directory) => {
-          // Only now the copy of an interrupted run is deleted.
-          await requireRoom({ directory: datadir, bytes, spareMb, error: 'no_room_for_restore' });
-          await fetchInProcess(
-            { place, secret, image, directory, isPatient: false, report: progress },
-            signal,
-          );
-        },
+        begins: () => requireRoom({ directory: datadir, bytes, spareMb, error: 'no_room_for_restore' }),
+        fill: (directory) =>
+          fetchInProcess({ place, secret, image, directory, isPatient: false, report: progress }, signal),
         work: async (engine) => {
           const replayUntil = (time: number): Promise<void> =>
             replayArchive(engine, { place: opened, until: time, report }, signal);

@@ -55,13 +55,13 @@ export const tryImageOperation = defineOperation({
     const { datadir } = instances.find(instanceId(id)).engine;
     const found = await withBackupPlace(place, secret, async (opened) => {
       const { bytes, version } = await new ImageStore(opened).manifest(image, signal);
-      await requireRoom({ directory: datadir, bytes, spareMb, error: 'no_room_for_trial' });
       const progress = (done: number, total: number): void => {
         report({ doing: 'fetching', done, total });
       };
       const copies = copiesOf(instances, id);
       return copies.tryOut(
         {
+          begins: () => requireRoom({ directory: datadir, bytes, spareMb, error: 'no_room_for_trial' }),
           fill: (directory) =>
             fetchInProcess({ place, secret, image, directory, isPatient: true, report: progress }, signal),
           purpose: 'test',
