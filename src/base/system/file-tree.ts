@@ -2,7 +2,7 @@ import { constants, type Dirent } from 'node:fs';
 import { copyFile, lstat, mkdir, open, readdir, rmdir, unlink, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { hasCode, unlessMissing } from '../core/errors/has-code.ts';
-import { eachAtOnce } from '../core/worker-pool.ts';
+import { chunks, eachAtOnce } from '../core/worker-pool.ts';
 import type { EngineUser } from './engine-user.ts';
 import { atEntry, inDirectory, openDirectory } from './held-directory.ts';
 import { chownFile } from './plain-file.ts';
@@ -21,6 +21,9 @@ const copiesAtOnce = 8;
 /** Large files take long, and Node.js has only four threads for all files of the agent. */
 const flushesAtOnce = 3;
 const givenAtOnce = 64;
+const measuredAtOnce = 64;
+/** The unit of `st_blocks` in stat(2). */
+const blockBytes = 512;
 const removals = 5;
 const onlyOwner = 0o700;
 
@@ -179,28 +182,38 @@ export interface FoundFile {
 }
 
 /** All files below a directory of an engine user; links, sockets and the like are left out. */
-export const filesBelow = (root: string, below = ''): Promise<readonly FoundFile[]> =>
-  findFiles(root, below, (work) => work);
+export const filesBelow = async (root: string, below = ''): Promise<readonly FoundFile[]> =>
+  (await findFiles(root, below, (work) => work)).map(({ path, bytes }) => ({ path, bytes }));
+
+export interface StoredFile extends FoundFile {
+  /** Less than `bytes` if the file has holes, or if the file system compresses it. */
+  readonly storedBytes: number;
+}
 
 /** Like `filesBelow`, while a server works there: what is deleted meanwhile is left out. */
-export const changingFilesBelow = (root: string): Promise<readonly FoundFile[]> =>
+export const changingFilesBelow = (root: string): Promise<readonly StoredFile[]> =>
   findFiles(root, '', unlessMissing);
 
 async function findFiles(
   root: string,
   below: string,
   attempt: <T>(work: Promise<T>) => Promise<T | undefined>,
-): Promise<readonly FoundFile[]> {
-  const files: FoundFile[] = [];
+): Promise<readonly StoredFile[]> {
+  const files: StoredFile[] = [];
   const directories: string[] = [];
   await attempt(
     inDirectory(join(root, below), async (directory) => {
-      for (const entry of await readdir(directory.at('.'), { withFileTypes: true })) {
-        const path = join(below, entry.name);
-        if (entry.isDirectory()) directories.push(path);
-        const found = entry.isFile() ? await attempt(lstat(directory.at(entry.name))) : undefined;
-        if (found !== undefined) files.push({ path, bytes: found.size });
-      }
+      const entries = await readdir(directory.at('.'), { withFileTypes: true });
+      for (const entry of entries) if (entry.isDirectory()) directories.push(join(below, entry.name));
+      const measure = async ({ name }: Dirent): Promise<readonly StoredFile[]> => {
+        const found = await attempt(lstat(directory.at(name)));
+        if (found === undefined) return [];
+        const storedBytes = Math.min(found.size, found.blocks * blockBytes);
+        return [{ path: join(below, name), bytes: found.size, storedBytes }];
+      };
+      const plain = entries.filter((entry) => entry.isFile());
+      for (const some of chunks(plain, measuredAtOnce))
+        files.push(...(await Promise.all(some.map(measure))).flat());
     }),
   );
   // One by one, because a database can have more files than a call can have arguments.

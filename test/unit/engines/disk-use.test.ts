@@ -30,8 +30,7 @@ test('a copy gets only the tablespaces, and a deletion frees all but the redo lo
   // Each file is one digit of the sums.
   for (const [digit, name] of files.entries()) {
     await mkdir(dirname(join(top, name)), { recursive: true });
-    await writeFile(join(top, name), '');
-    await truncate(join(top, name), 10 ** digit);
+    await writeFile(join(top, name), Buffer.alloc(10 ** digit, 1));
   }
   const { dataBytes, directories } = await diskUseOf(layout);
   expect(dataBytes).toBe(111);
@@ -39,6 +38,18 @@ test('a copy gets only the tablespaces, and a deletion frees all but the redo lo
     { path: join(datadir, 'n1'), bytes: 11_111 },
     { path: join(logdir, 'n1'), bytes: 1_000_000 },
   ]);
+});
+
+test('the holes of a file need room in a copy, but their deletion frees none', async () => {
+  const datadir = await ownDirectory();
+  const spec = partly<MysqlInstanceSpec>({ datadir, logdir: datadir, walLogDir: datadir });
+  const layout = mysqlLayout(instanceId('n1'), spec);
+  await mkdir(layout.data, { recursive: true });
+  await writeFile(join(layout.data, 't.ibd'), 'page');
+  await truncate(join(layout.data, 't.ibd'), 2 ** 30);
+  const { dataBytes, directories } = await diskUseOf(layout);
+  expect(dataBytes).toBe(2 ** 30);
+  expect(directories[0]?.bytes).toBeLessThan(2 ** 22);
 });
 
 test('an agent tells which directories are on one disk', async () => {
