@@ -132,6 +132,11 @@ describe('the size of a shard', () => {
     },
   );
 
+  test('is told by the server if the agent finds no data', async () => {
+    const { context } = shardWith({ files: { source: { data: 0 } }, servers: { source: { data: 700 } } });
+    expect(await shardDataMb(context, id)).toBe(700);
+  });
+
   test('stops no job if it is unknown, but the job says so', async () => {
     const { context, notes } = shardWith({});
     expect(await shardDataMb(context, id)).toBe(0);

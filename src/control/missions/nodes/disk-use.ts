@@ -15,15 +15,17 @@ const sizeLimit = { timeoutMs: 15_000 };
 
 /** Two ways to the same number of bytes. */
 export interface Measure {
-  ofFiles(use: DiskUse): number;
+  /** Null if the files do not tell it. */
+  ofFiles(use: DiskUse): number | null;
   ofServer(session: SqlSession, limit: typeof sizeLimit): Promise<number>;
 }
 
-export const copiedData: Measure = { ofFiles: (use) => use.dataBytes, ofServer: dataBytes };
+/** Every server has tablespaces. An agent finds none if their directory is missing, or is a symbolic link. */
+export const copiedData: Measure = { ofFiles: (use) => use.dataBytes || null, ofServer: dataBytes };
 
 /**
- * The agent measures the files, which no lock of the server can prevent. The server is asked only if its agent is away or
- * of an earlier version. An unknown size stops no job, because the job may be the repair that the shard waits for.
+ * The agent measures the files, which no lock of the server can prevent. The server is asked only if its agent cannot
+ * tell. An unknown size stops no job, because the job may be the repair that the shard waits for.
  * @returns null if neither tells it; then the job has a note
  */
 export async function sizeMb(
@@ -33,14 +35,16 @@ export async function sizeMb(
   measure: Measure,
 ): Promise<number | null> {
   const { services, signal } = context;
-  const ofFiles = async (): Promise<number> =>
+  const ofFiles = async (): Promise<number | null> =>
     measure.ofFiles(await services.agents.of(node).diskUse(node.instanceId, { signal }));
   const ofServer = (): Promise<number> =>
     access.mysql(node, signal, (session) => measure.ofServer(session, sizeLimit));
   const reasons: string[] = [];
   for (const ask of isAway(services.liveness, node) ? [ofServer] : [ofFiles, ofServer]) {
     try {
-      return Math.ceil((await ask()) / 2 ** 20);
+      const bytes = await ask();
+      if (bytes !== null) return Math.ceil(bytes / 2 ** 20);
+      reasons.push('its agent finds no data');
     } catch (error) {
       signal.throwIfAborted();
       if (!(error instanceof KlusterError)) throw error;
