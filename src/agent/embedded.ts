@@ -7,7 +7,7 @@ import type { Logger } from 'pino';
 import type { OperationHost } from '../base/client/agent-operation.ts';
 import type { AgentFeature } from './feature.ts';
 import { readMemory } from './machine-load.ts';
-import { pathSpace } from './path-space.ts';
+import { existingPathSpaces } from './path-space.ts';
 import { certificateWatch } from './trust/certificate-watch.ts';
 import { Instances, type InstancesOptions } from './instances/instances.ts';
 import { Operations } from './operations/operations.ts';
@@ -45,7 +45,7 @@ export async function embedAgent(
     engines: () => instances.engines.versions(instances.list()),
     machine: async () => ({
       ...(await readMemory()),
-      paths: await Promise.all([...instances.baseDirectories].map((path) => pathSpace(path))),
+      paths: await existingPathSpaces(instances.baseDirectories),
     }),
     useCertificate: () => watch.check(),
     async openOperations(features) {

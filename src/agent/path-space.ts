@@ -1,5 +1,6 @@
 import { stat, statfs } from 'node:fs/promises';
 import type { PathSpace } from '../base/core/agent-protocol.ts';
+import { unlessMissing } from '../base/core/errors/has-code.ts';
 import { makeBaseDirectory } from '../base/system/file-tree.ts';
 
 const mebibyte = 1024 * 1024;
@@ -17,6 +18,12 @@ export async function pathSpace(path: string): Promise<PathSpace> {
     availableMb: megabytes(bavail),
     ...(type !== btrfs && { fileSystem: String((await stat(path, { bigint: true })).dev) }),
   };
+}
+
+/** Leaves out missing directories: the loss of one must not stop the repair of its node, or the checks of the others. */
+export async function existingPathSpaces(paths: readonly string[]): Promise<readonly PathSpace[]> {
+  const spaces = await Promise.all([...new Set(paths)].map((path) => unlessMissing(pathSpace(path))));
+  return spaces.filter((space) => space !== undefined);
 }
 
 /** Like `pathSpace` for several paths, which are created if missing. */

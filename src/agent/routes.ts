@@ -33,7 +33,7 @@ import type { EventStreams } from './event-stream.ts';
 import type { Instances } from './instances/instances.ts';
 import type { Exporters } from './monitoring/exporters.ts';
 import { CpuMeter, readMemory } from './machine-load.ts';
-import { pathSpace, preparedPathSpaces } from './path-space.ts';
+import { existingPathSpaces, preparedPathSpaces } from './path-space.ts';
 import { tableFilesOf } from './instances/table-files-of.ts';
 import { busyPorts } from '../base/system/ports.ts';
 import { reached } from '../base/system/reach.ts';
@@ -167,12 +167,12 @@ function machineRoutes(server: FastifyInstance, options: RouteOptions): void {
     cgroup: instances.cgroup?.version ?? 'none',
   }));
   server.get('/v1/stats', async (): Promise<MachineStats> => {
-    const directories = new Set([stateDirectory, ...instances.baseDirectories]);
+    const directories = [stateDirectory, ...instances.baseDirectories];
     return {
       ...(await readMemory()),
       cpuCores: meter.cores,
       cpuBusy: meter.read(),
-      paths: await Promise.all([...directories].map((path) => pathSpace(path))),
+      paths: await existingPathSpaces(directories),
     };
   });
   server.post('/v1/ports/check', async ({ body }) => {

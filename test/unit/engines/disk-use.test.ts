@@ -1,7 +1,7 @@
 import { mkdir, truncate, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { pathSpace } from '../../../src/agent/path-space.ts';
+import { existingPathSpaces, pathSpace } from '../../../src/agent/path-space.ts';
 import { instanceId } from '../../../src/base/core/ids.ts';
 import { redoBytes } from '../../../src/base/engines/mysql/copies/data-copies.ts';
 import { diskUseOf } from '../../../src/base/engines/mysql/copies/disk-use.ts';
@@ -57,6 +57,11 @@ test('an agent tells which directories are on one disk', async () => {
   const [first, second, apart] = await Promise.all([pathSpace(one), pathSpace(other), pathSpace('/proc')]);
   expect(apart.fileSystem).toBeDefined();
   expect([isSameDisk(first, second), isSameDisk(first, apart)]).toEqual([true, false]);
+});
+
+test('a missing directory does not hide the space of the others', async () => {
+  const path = await ownDirectory();
+  expect(await existingPathSpaces([join(path, 'lost'), path])).toMatchObject([{ path }]);
 });
 
 test('a copy has the used part of the redo log, not its capacity', async () => {
