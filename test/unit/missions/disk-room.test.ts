@@ -98,7 +98,7 @@ function shardWith({ files = {}, servers = {}, paths = [], isAway = false }: Set
       agents: {
         of: () => ({
           diskUse,
-          stats: async () => ({ paths }),
+          stats: async () => ({ paths: [...paths] }),
           instance: async (name) => ({ datadir: `/${name}/${name}`, engineVersion: '9.7.0' }),
         }),
       },
@@ -152,14 +152,14 @@ describe('the size of a shard', () => {
 });
 
 describe('a rebuild', () => {
-  const lackWith = (setting: Setting) => {
+  const lackWith = (setting: Setting, beside: readonly StorageNode[] = []) => {
     const { context, now, notes } = shardWith({ paths: [disk('/target')], ...setting });
-    return lackOfRoom(context, now, { source, target }).then((lack) => ({ lack, notes }));
+    return lackOfRoom(context, now, { source, target, beside }).then((lack) => ({ lack, notes }));
   };
 
   test('finds a lack of room while neither server tells its size', async () => {
     const { lack } = await lackWith({ files: { source: { data: 700 }, target: { data: 50 } } });
-    expect(lack).toContain('needs 700 MiB, but /target has at most 150 MiB');
+    expect(lack).toContain('needs 764 MiB, but /target has at most 150 MiB');
   });
 
   test.each([
@@ -170,10 +170,42 @@ describe('a rebuild', () => {
     expect(await lackWith({ servers })).toEqual({ lack: null, notes });
   });
 
+  test('is refused if the copy would leave no room for its server', async () => {
+    const { lack } = await lackWith({ files: { source: { data: 700 }, target: { data: 600 } } });
+    expect(lack).toContain('at most 700 MiB');
+  });
+
+  test('goes on with a note if the agent does not report the disk', async () => {
+    const notes = [expect.stringContaining('disk of 10.0.0.1:2 is unknown')];
+    expect(await lackWith({ files: { source: { data: 700 } }, paths: [] })).toEqual({ lack: null, notes });
+  });
+
+  test('counts the logs that are purged during the check', async () => {
+    const paths = [disk('/target')];
+    const files = {
+      source: { data: 700 },
+      get target() {
+        paths[0] = disk('/target', { usedMb: 200, availableMb: 800 });
+        return { data: 50 };
+      },
+    };
+    expect((await lackWith({ files, paths })).lack).toBeNull();
+  });
+
+  test('shares the free space with the nodes on its disk that are rebuilt at the same time', async () => {
+    const lackIf = async (hostaddr: string, fileSystem: string) => {
+      const paths = [disk('/target', { fileSystem: '1' }), disk('/other', { fileSystem })];
+      const files = { source: { data: 300 }, target: { data: 300 } };
+      return (await lackWith({ files, paths }, [{ ...nodeAt('other', 3, 'replica'), hostaddr }])).lack;
+    };
+    expect(await lackIf('10.0.0.1', '1')).toContain('at most 336 MiB for it beside the other copies');
+    expect([await lackIf('10.0.0.1', '2'), await lackIf('10.0.0.2', '1')]).toEqual([null, null]);
+  });
+
   test.each(['files', 'servers'])('counts only the logs on the disk of the data (%s)', async (teller) => {
     const lackIf = async (fileSystem: string) => {
       const paths = [disk('/target', { fileSystem: '1' }), disk('/logs', { fileSystem })];
-      const sizes = { source: { data: 700 }, target: { data: 50, logs: 600 } };
+      const sizes = { source: { data: 700 }, target: { data: 50, logs: 700 } };
       return (await lackWith({ [teller]: sizes, paths })).lack;
     };
     expect(await lackIf('1')).toBeNull();

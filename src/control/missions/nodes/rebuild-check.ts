@@ -17,6 +17,8 @@ type Context = Pick<StepContext<Services>, 'services' | 'signal'>;
 interface Copy {
   readonly source: NodePlace;
   readonly target: NodePlace;
+  /** Other nodes that get a copy at the same time, and still have their old data. */
+  readonly beside?: readonly NodePlace[];
 }
 
 const refused = ({ source, target }: Copy, why: string): KlusterError =>
@@ -62,23 +64,45 @@ async function requireProcessor({ services, signal }: Context, copy: Copy): Prom
     throw refused(copy, `${why}. Add a node on a machine with the same processor, and delete this one`);
 }
 
+/** In MiB, beside the copied tablespaces: the system and temporary ones, doublewrite files, and the first writes. */
+const serverMb = 64;
+
 /** Only a certain lack counts: a refusal may leave the shard without a replica. */
 export async function lackOfRoom(
   context: SizeContext,
   now: ShardNow,
-  { source, target }: Copy,
+  { source, target, beside = [] }: Copy,
 ): Promise<string | null> {
   const { services, signal } = context;
   const agent = services.agents.of(target);
-  const { datadir } = await agent.instance(target.instanceId, { signal });
+  const datadirOf = async ({ instanceId }: NodePlace): Promise<string> =>
+    (await agent.instance(instanceId, { signal })).datadir;
+  const datadir = await datadirOf(target);
   const { paths } = await agent.stats({ signal });
   const disk = diskOf(paths, datadir);
-  const neededMb = await sizeMb(context, now, source, copiedData);
-  if (disk === undefined || neededMb === null || neededMb <= disk.availableMb) return null;
-  const freed = freedData((file) => isSameDisk(diskOf(paths, file) ?? disk, disk));
-  const roomMb = disk.availableMb + ((await sizeMb(context, now, target, freed)) ?? disk.usedMb);
+  if (disk === undefined) {
+    await context.note(`the disk of ${colonAddress(target)} is unknown, so it may lack room for the copy`);
+    return null;
+  }
+  const dataMb = await sizeMb(context, now, source, copiedData);
+  if (dataMb === null) return null;
+  const neededMb = dataMb + serverMb;
+  const isOnDisk = (file: string): boolean => isSameDisk(diskOf(paths, file) ?? disk, disk);
+  const sharing = [target];
+  for (const node of beside)
+    if (node.hostaddr === target.hostaddr && isOnDisk(await datadirOf(node))) sharing.push(node);
+  if (neededMb * sharing.length <= disk.availableMb) return null;
+  const [freedMb, ...others] = await Promise.all(
+    sharing.map((node) => sizeMb(context, now, node, freedData(isOnDisk))),
+  );
+  // Another node that shrinks may do so too late.
+  const takenMb = sum(others.map((ownMb) => Math.max(0, neededMb - (ownMb ?? neededMb))));
+  // Again, because logs that were purged meanwhile would count neither as free nor as freed.
+  const { availableMb, usedMb } = diskOf((await agent.stats({ signal })).paths, datadir) ?? disk;
+  const roomMb = Math.max(0, availableMb + (freedMb ?? usedMb) - takenMb);
   if (neededMb <= roomMb) return null;
-  return `the copy needs ${String(neededMb)} MiB, but ${disk.path} has at most ${String(roomMb)} MiB for it: free disk space there`;
+  const shared = takenMb > 0 ? ' beside the other copies' : '';
+  return `the copy needs ${String(neededMb)} MiB, but ${disk.path} has at most ${String(roomMb)} MiB for it${shared}: free disk space there`;
 }
 
 const sum = (sizes: readonly number[]): number => sizes.reduce((total, bytes) => total + bytes, 0);

@@ -140,11 +140,16 @@ const pathOf = ({ path }: Context, step: RebuildStep): string =>
   `${path.slice(0, path.lastIndexOf('/'))}/${step}`;
 
 /** @throws KlusterError no_clone_source, version_mismatch, clone_refused */
-async function checkedSource(context: Context, order: Order, node: RebuildingNode): Promise<StorageNode> {
+async function checkedSource(
+  context: Context,
+  order: Order,
+  node: RebuildingNode,
+  beside: readonly NodePlace[] = [],
+): Promise<StorageNode> {
   const now = await currentShard(context, order, node);
   const source = await sourceOf(context, order, now);
   await versionFor(context, order, node);
-  await requireRebuild(context, now, { source, target: placeOf(node) });
+  await requireRebuild(context, now, { source, target: placeOf(node), beside });
   return source;
 }
 
@@ -156,7 +161,10 @@ function check(order: Order, node: RebuildingNode): Step<Services> {
     deadlineMs: 60_000,
     retry: restartRetry,
     async run(context) {
-      return { source: colonAddress(await checkedSource(context, order, node)) };
+      // Only in this first check: later the others may be deleting data, which then are neither found nor free.
+      const wave = order.prepared.waves.find((nodes) => nodes.includes(node)) ?? [];
+      const beside = wave.filter((other) => other !== node).map(placeOf);
+      return { source: colonAddress(await checkedSource(context, order, node, beside)) };
     },
   };
 }
