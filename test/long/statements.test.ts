@@ -277,6 +277,21 @@ describe('rows on the shards', () => {
     await read(50_000);
     expect(await statementsWith(admin, 'outlier')).toMatchObject([{ shard_rows_read: near(50_200, 1.05) }]);
   });
+
+  test('are not asked for at each call of a statement that only waits', async () => {
+    const session = await node.session();
+    const status = "SHOW SESSION STATUS LIKE 'Com_show_status'";
+    const questions = async () =>
+      Number(await value(session, `SELECT (kluster.query_on_shard(1, $$${status}$$))[2]`));
+    const read = () => session.query('SELECT n, pg_sleep(0.1) AS waiting FROM item WHERE id = 1');
+    for (let turn = 0; turn < 10; turn += 1) await read();
+    const before = await questions();
+    for (let turn = 0; turn < 40; turn += 1) await read();
+    expect((await questions()) - before).toBeLessThan(30);
+    expect(await statementsWith(admin, 'waiting')).toMatchObject([
+      { calls: 50, shard_rows_read: near(50, 2) },
+    ]);
+  });
 });
 
 describe('values', () => {

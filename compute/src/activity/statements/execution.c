@@ -37,7 +37,7 @@
 
 /*
  * On a busy server calls are slow because they wait, and a question costs the shard as much as several short statements. So a session asks
- * only once in VAIN_PAUSE, after MOST_IN_VAIN answers with FEW_ROWS. That does not hold for newcomers and for LONG calls.
+ * only once in VAIN_PAUSE, after MOST_IN_VAIN answers with FEW_ROWS. That does not hold for newcomers and for LONG surprises.
  */
 #define VAIN_PAUSE INT64CONST(1000000)
 #define MOST_IN_VAIN 10
@@ -176,24 +176,33 @@ kluster_identify_run(KlusterRun *run, const char *text, int length, KlusterReadi
 	run->experience = kluster_experience_of(identity->id);
 }
 
+/* If such a statement is slow, it waits. To measure each call would add to the load for which it waits. */
 static bool
-is_promising(uint64 time, TimestampTz now)
+reads_few_rows(const KlusterExperience *experience)
+{
+	return experience->samples >= FIRST_SAMPLES && experience->usual_rows < FEW_ROWS;
+}
+
+static bool
+is_promising(TimestampTz now)
 {
 	/* The clock can be set back. */
 	vain_until = Min(vain_until, now + (MOST_IN_VAIN + 1) * VAIN_PAUSE);
-	return time >= LONG || vain_until < now + MOST_IN_VAIN * VAIN_PAUSE;
+	return vain_until < now + MOST_IN_VAIN * VAIN_PAUSE;
 }
 
 static bool
 wants_sample(const KlusterExperience *experience, TimestampTz now)
 {
+	bool is_due = now - experience->sampled_at >= SAMPLE_PAUSE;
+
+	if (reads_few_rows(experience))
+		return is_due && is_promising(now) && kluster_is_allowed(KLUSTER_FOR_ROUTINE, now);
 	if (experience->usual_time >= VERY_SLOW)
 		return true;
 	if (experience->samples < FIRST_SAMPLES)
 		return kluster_is_allowed(KLUSTER_FOR_NEWCOMER, now);
-	return (experience->usual_time >= SLOW || now - experience->sampled_at >= SAMPLE_PAUSE) &&
-		   (experience->usual_rows >= FEW_ROWS || is_promising(experience->usual_time, now)) &&
-		   kluster_is_allowed(KLUSTER_FOR_ROUTINE, now);
+	return (experience->usual_time >= SLOW || is_due) && kluster_is_allowed(KLUSTER_FOR_ROUTINE, now);
 }
 
 void
@@ -206,12 +215,14 @@ static bool
 is_surprise(const KlusterRun *run, TimestampTz now)
 {
 	const KlusterExperience *experience = &run->experience;
+	uint64 time = run->sums.time;
+	bool is_unusual = time >= experience->usual_time * SURPRISE;
 
-	return run->sums.time >= VERY_SLOW ||
-		   (run->sums.time >= SLOW &&
-			(experience->samples == 0 ||
-			 (run->sums.time >= experience->usual_time * SURPRISE && is_promising(run->sums.time, now))) &&
-			kluster_is_allowed(KLUSTER_FOR_SURPRISE, now));
+	if (time >= VERY_SLOW)
+		return is_unusual || !reads_few_rows(experience);
+	return time >= SLOW &&
+		   (experience->samples == 0 || (is_unusual && (time >= LONG || is_promising(now)))) &&
+		   kluster_is_allowed(KLUSTER_FOR_SURPRISE, now);
 }
 
 bool

@@ -17,6 +17,10 @@
 /* In ms; how long a statement that is complete waits for the counters. */
 #define PATIENCE 1000
 
+/* A shard that answers slowly is overloaded. So a question counts once more for each PROMPT_ANSWER, in µs, up to MOST_COUNTED times. */
+#define PROMPT_ANSWER 2500
+#define MOST_COUNTED 100
+
 static enum
 {
 	UNTRACKED,
@@ -47,12 +51,14 @@ static bool
 fetch(KlusterConnection *connection, TimestampTz until)
 {
 	KlusterReadingState *reading = &connection->reading;
+	TimestampTz asked_at = GetCurrentTimestamp();
 
 	questions++;
 	/* Set first, because the wait can be cancelled. */
 	reading->is_unknown = true;
 	if (!kluster_fetch_read_counters(connection, &reading->counted, until))
 		return false;
+	questions += Min(Max(GetCurrentTimestamp() - asked_at, 0) / PROMPT_ANSWER, MOST_COUNTED - 1);
 	reading->is_unknown = false;
 	reading->unmeasured = 0;
 	reading->expected = 0;
