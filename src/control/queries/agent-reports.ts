@@ -3,14 +3,14 @@ import { KlusterError } from '../../base/core/errors/kluster-error.ts';
 import type { InstanceId } from '../../base/core/ids.ts';
 import type { AgentPlace } from '../../base/core/model.ts';
 import type { AgentClient } from '../../base/client/agent.ts';
-import { isAway, type Services } from '../jobs/services.ts';
+import type { Services } from '../jobs/services.ts';
 
 /** The instances on a host as its agent reports them; undefined if the agent does not answer. */
 export type HostInstances = ReadonlyMap<InstanceId, InstanceView> | undefined;
 
 /** In ms, for all agents together. */
 const reportDeadlineMs = 2000;
-/** In ms; for a machine that is known to be offline. It may be back. */
+/** In ms; for a machine whose heartbeats are missing. It may be back, but its loss must not hold up every list. */
 const offlineDeadlineMs = 300;
 
 /** An agent that refuses the request, because a newer manager leads, still counts as reachable. */
@@ -36,7 +36,7 @@ export async function agentReports(
     hostaddr,
     await reportOf(
       agents.of(machine),
-      isAway(liveness, machine) ? offlineDeadlineMs : reportDeadlineMs,
+      liveness.isSilent(hostaddr) ? offlineDeadlineMs : reportDeadlineMs,
       signal,
     ),
   ]);

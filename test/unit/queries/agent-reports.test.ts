@@ -24,7 +24,7 @@ async function slowAgent(): Promise<AgentPlace> {
   return { hostaddr: '127.0.0.1', agentPort: address.port };
 }
 
-it('a new leader waits for machines that it has not heard yet, but not for those that are offline', async () => {
+it('a new leader waits for machines that it has not heard yet, but not for those without heartbeats', async () => {
   const machine = await slowAgent();
   const agents = new AgentClients({ secret: 'the secret of a test', epoch: () => 1 });
   const reported = async (isSilent: boolean, isOnline = false): Promise<boolean> => {
@@ -34,5 +34,5 @@ it('a new leader waits for machines that it has not heard yet, but not for those
   };
   expect(await reported(false)).toBe(true);
   expect(await reported(true)).toBe(false);
-  expect(await reported(true, true), 'a heartbeat is only late').toBe(true);
+  expect(await reported(true, true), 'it has just been lost').toBe(false);
 });
