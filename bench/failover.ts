@@ -142,6 +142,8 @@ async function strikeOnce(stage: Stage, scenario: Scenario, first: number): Prom
   let repair: Repair = () => Promise.resolve();
   try {
     repair = await scenario.strike(primary, stage);
+    // Questions to the manager would slow its failover down.
+    await compute.untilWritten(recoveryDeadlineMs);
     await cluster.untilMoved(primary);
     await Promise.all(all.map((writer) => writer.untilWritten(recoveryDeadlineMs)));
   } finally {
