@@ -283,12 +283,12 @@ describe('rows on the shards', () => {
     const status = "SHOW SESSION STATUS LIKE 'Com_show_status'";
     const questions = async () =>
       Number(await value(session, `SELECT (kluster.query_on_shard(1, $$${status}$$))[2]`));
-    const read = () => session.query('SELECT n, pg_sleep(0.1) AS waiting FROM item WHERE id = 1');
+    const read = () => session.query('SELECT n, pg_sleep(0.1) AS dawdling FROM item WHERE id = 1');
     for (let turn = 0; turn < 10; turn += 1) await read();
     const before = await questions();
     for (let turn = 0; turn < 40; turn += 1) await read();
     expect((await questions()) - before).toBeLessThan(30);
-    expect(await statementsWith(admin, 'waiting')).toMatchObject([
+    expect(await statementsWith(admin, 'dawdling')).toMatchObject([
       { calls: 50, shard_rows_read: near(50, 2) },
     ]);
   });

@@ -13,6 +13,9 @@
 #define UNIT INT64CONST(50000)
 #define LIMIT (4000 * UNIT)
 
+/* Work is paid afterwards. Without a debt, the most urgent work would be allowed again at once. */
+#define MOST_DEBT (200 * UNIT)
+
 static pg_atomic_uint64 *spent_until = NULL;
 
 static void
@@ -51,5 +54,5 @@ void
 kluster_spend_allowance(int units, TimestampTz now)
 {
 	if (units > 0)
-		pg_atomic_write_u64(spent_until, now - Max(allowance_at(now) - units * UNIT, 0));
+		pg_atomic_write_u64(spent_until, now - Max(allowance_at(now) - units * UNIT, -MOST_DEBT));
 }

@@ -196,12 +196,19 @@ wants_sample(const KlusterExperience *experience, TimestampTz now)
 {
 	bool is_due = now - experience->sampled_at >= SAMPLE_PAUSE;
 
+	/* If it has become very slow, its plan may have changed. */
 	if (reads_few_rows(experience))
-		return is_due && is_promising(now) && kluster_is_allowed(KLUSTER_FOR_ROUTINE, now);
+		return is_due && is_promising(now) &&
+			   kluster_is_allowed(experience->usual_time >= VERY_SLOW ? KLUSTER_FOR_SURPRISE
+																	  : KLUSTER_FOR_ROUTINE,
+								  now);
 	if (experience->usual_time >= VERY_SLOW)
 		return true;
+	/* Without a sample, each call of a slow one would stay a surprise. */
 	if (experience->samples < FIRST_SAMPLES)
-		return kluster_is_allowed(KLUSTER_FOR_NEWCOMER, now);
+		return kluster_is_allowed(experience->usual_time >= SLOW ? KLUSTER_FOR_SURPRISE
+																 : KLUSTER_FOR_NEWCOMER,
+								  now);
 	return (experience->usual_time >= SLOW || is_due) && kluster_is_allowed(KLUSTER_FOR_ROUTINE, now);
 }
 

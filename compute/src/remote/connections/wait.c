@@ -123,17 +123,32 @@ event_of_long_wait(const KlusterConnection *connection, TimestampTz *since)
 	return PG_WAIT_EXTENSION;
 }
 
+/* A slow look has met an overloaded shard, and may have cost it a login. Each one in a row doubles the looks that the session then omits. */
+#define MOST_OMITTED_LOOKS 16
+
 static void
 look_meanwhile(const KlusterConnection *connection)
 {
+	static int pause = 0;
+	static int to_omit = 0;
 	const KlusterLongWait *wait = kluster_long_wait;
+	TimestampTz begun = GetCurrentTimestamp();
 
 	if (wait == NULL || wait->connection != connection || connection->sending || connection->stream != NULL)
 		return;
+	if (to_omit > 0)
+	{
+		to_omit--;
+		return;
+	}
 	/* It waits too. */
 	kluster_long_wait = NULL;
 	wait->look(wait);
 	kluster_long_wait = wait;
+	pause = TimestampDifferenceExceeds(begun, GetCurrentTimestamp(), KLUSTER_LOOK_MILLISECONDS)
+				? Min(Max(pause * 2, 1), MOST_OMITTED_LOOKS)
+				: 0;
+	to_omit = pause;
 }
 
 int

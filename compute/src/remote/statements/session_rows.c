@@ -52,13 +52,15 @@ fetch(KlusterConnection *connection, TimestampTz until)
 {
 	KlusterReadingState *reading = &connection->reading;
 	TimestampTz asked_at = GetCurrentTimestamp();
+	bool has_answered;
 
 	questions++;
 	/* Set first, because the wait can be cancelled. */
 	reading->is_unknown = true;
-	if (!kluster_fetch_read_counters(connection, &reading->counted, until))
-		return false;
+	has_answered = kluster_fetch_read_counters(connection, &reading->counted, until);
 	questions += Min(Max(GetCurrentTimestamp() - asked_at, 0) / PROMPT_ANSWER, MOST_COUNTED - 1);
+	if (!has_answered)
+		return false;
 	reading->is_unknown = false;
 	reading->unmeasured = 0;
 	reading->expected = 0;
