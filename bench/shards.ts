@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { steadySeconds } from '../test/support/pgbench.ts';
 import { Terminal } from '../test/support/tpcc/terminal.ts';
 import { lookupRate, prepareLookups } from './distributed/lookups.ts';
 import { figureOf } from './distributed/part.ts';
@@ -102,7 +103,7 @@ async function withTerminals<T>(
 }
 
 export function benchShards({ rounds = 3, quick }: BenchOptions): Promise<Result> {
-  const seconds = quick ? { lookups: 1, orders: 2 } : { lookups: 3, orders: 10 };
+  const seconds = quick ? { lookups: 1, orders: 2 } : { lookups: 10, orders: 10 };
   return withWorkspace(addresses.machines, async (directory) => {
     const installation = await BenchInstallation.start(directory, addresses);
     const clusters: Cluster[] = [];
@@ -135,7 +136,7 @@ export function benchShards({ rounds = 3, quick }: BenchOptions): Promise<Result
           ...cells(orderRate, shards),
         ]),
       ],
-      method: `${roundsOf(rounds)} of ${String(seconds.lookups)} s for lookups and ${String(seconds.orders)} s for TPC-C; ${String(cores)} cores for each shard.`,
+      method: `${roundsOf(rounds)} of ${String(seconds.lookups)} s for lookups, of which the last ${String(steadySeconds)} count, and ${String(seconds.orders)} s for TPC-C; ${String(cores)} cores for each shard.`,
       headline: `${String(most)} shards with a CPU quota each run TPC-C ${shown(figures[growthOf(orderRate, most)])} times as fast as one`,
       faults: faults.flat(),
     };

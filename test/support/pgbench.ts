@@ -5,6 +5,8 @@ import type { PostgresInstallation } from '../../src/base/engines/installation/i
 
 const run = promisify(execFile);
 const deadlineMs = 900_000;
+/** Only so many seconds at the end of a run count: a shard with a CPU limit needs several to accept the sessions. */
+export const steadySeconds = 5;
 
 interface Output {
   readonly stdout: string;
@@ -47,7 +49,8 @@ export class Pgbench {
     const [, ...later] = stderr.match(/(?<=^progress: [\d.]+ s, )[\d.]+/gmu) ?? [];
     // The line of the last second can be missing.
     if (later.length === 0) return rateIn(stdout);
-    return later.reduce((sum, rate) => sum + Number(rate), 0) / later.length;
+    const last = later.slice(-steadySeconds);
+    return last.reduce((sum, rate) => sum + Number(rate), 0) / last.length;
   }
 
   private pgbench(args: readonly string[], environment: NodeJS.ProcessEnv = {}): Promise<Output> {
