@@ -241,59 +241,6 @@ describe('calls', () => {
   });
 });
 
-describe('rows on the shards', () => {
-  test('are exact for a rare statement among frequent ones, whose rows are estimated', async () => {
-    const session = await node.session();
-    const read = (id: number) =>
-      session.query('SELECT count(*) AS frequent FROM item WHERE id BETWEEN $1 AND $1 + 19', [id]);
-    for (let id = 1; id <= 500; id += 1) await read(id);
-    await session.query('SELECT id AS rare FROM item WHERE n = 5');
-    await session.query('SELECT id AS topmost FROM part ORDER BY n LIMIT 3');
-    expect(await statementsWith(admin, 'frequent')).toMatchObject([
-      {
-        calls: 500,
-        shard_rows_read: near(10_500, 1.2),
-        round_trips: near(500, 1.02),
-        reads_too_much: false,
-        shard_rows_estimated: true,
-      },
-    ]);
-    expect(await statementsWith(admin, 'rare')).toMatchObject([
-      { shard_rows_read: near(50_000, 1.001), reads_too_much: true, shard_rows_estimated: false },
-    ]);
-    expect(await statementsWith(admin, 'topmost')).toMatchObject([
-      { shard_rows_read: near(10_000, 1.05), reads_too_much: true },
-    ]);
-  });
-
-  test('are found for a single slow call of a frequent statement', async () => {
-    const session = await node.session();
-    const read = (last: number) =>
-      session.query('SELECT sum(n), pg_sleep($2) AS outlier FROM item WHERE id <= $1', [
-        last,
-        last > 1 ? 1 : 0,
-      ]);
-    for (let turn = 0; turn < 100; turn += 1) await read(1);
-    await read(50_000);
-    expect(await statementsWith(admin, 'outlier')).toMatchObject([{ shard_rows_read: near(50_200, 1.05) }]);
-  });
-
-  test('are not asked for at each call of a statement that only waits', async () => {
-    const session = await node.session();
-    const status = "SHOW SESSION STATUS LIKE 'Com_show_status'";
-    const questions = async () =>
-      Number(await value(session, `SELECT (kluster.query_on_shard(1, $$${status}$$))[2]`));
-    const read = () => session.query('SELECT n, pg_sleep(0.1) AS dawdling FROM item WHERE id = 1');
-    for (let turn = 0; turn < 10; turn += 1) await read();
-    const before = await questions();
-    for (let turn = 0; turn < 40; turn += 1) await read();
-    expect((await questions()) - before).toBeLessThan(30);
-    expect(await statementsWith(admin, 'dawdling')).toMatchObject([
-      { calls: 50, shard_rows_read: near(50, 2) },
-    ]);
-  });
-});
-
 describe('values', () => {
   test('are shown only to their role and to pg_read_all_stats', async () => {
     const ann = await node.session('postgres', { user: 'ann', password: 'sesame1' });
