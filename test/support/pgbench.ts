@@ -38,7 +38,7 @@ export class Pgbench {
     return rateIn((await this.pgbench([...args, '-n'], environment)).stdout);
   }
 
-  /** The rate in these seconds, after a first one in which the sessions connect to their shards and fill their caches. */
+  /** The rate in the last `steadySeconds` of these seconds, after a first one in which the sessions connect to their shards and fill their caches. */
   async steadyRate(
     seconds: number,
     args: readonly string[],
