@@ -123,38 +123,32 @@ event_of_long_wait(const KlusterConnection *connection, TimestampTz *since)
 	return PG_WAIT_EXTENSION;
 }
 
-/* A slow look has met an overloaded shard, and may have cost it a login. Each one in a row doubles the looks that the session then omits. */
-#define MOST_OMITTED_LOOKS 16
-
-static void
+/*
+ * Returns the earliest time for the next look. A slow look has met an overloaded shard, so the pause is as long as the
+ * look was. It ends with the wait: the next statement may find the shard recovered.
+ */
+static TimestampTz
 look_meanwhile(const KlusterConnection *connection)
 {
-	static int pause = 0;
-	static int to_omit = 0;
 	const KlusterLongWait *wait = kluster_long_wait;
 	TimestampTz begun = GetCurrentTimestamp();
+	TimestampTz ended;
 
 	if (wait == NULL || wait->connection != connection || connection->sending || connection->stream != NULL)
-		return;
-	if (to_omit > 0)
-	{
-		to_omit--;
-		return;
-	}
+		return 0;
 	/* It waits too. */
 	kluster_long_wait = NULL;
 	wait->look(wait);
 	kluster_long_wait = wait;
-	pause = TimestampDifferenceExceeds(begun, GetCurrentTimestamp(), KLUSTER_LOOK_MILLISECONDS)
-				? Min(Max(pause * 2, 1), MOST_OMITTED_LOOKS)
-				: 0;
-	to_omit = pause;
+	ended = GetCurrentTimestamp();
+	return ended + (ended - begun);
 }
 
 int
 kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
 {
 	TimestampTz long_since = connection->waits_since;
+	TimestampTz next_look = 0;
 	int events = 0;
 
 	if (wishes & (MYSQL_WAIT_READ | MYSQL_WAIT_EXCEPT))
@@ -189,8 +183,8 @@ kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
 		prepare_wait_set(connection, events);
 		if (WaitEventSetWait(connection->wait_set, timeout, &happened, 1, shown) == 0)
 		{
-			if (timeout > 0 && until == 0)
-				look_meanwhile(connection);
+			if (timeout > 0 && until == 0 && GetCurrentTimestamp() >= next_look)
+				next_look = look_meanwhile(connection);
 			if (timeout > 0)
 				continue;
 			connection->given_up = moved;
