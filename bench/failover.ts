@@ -142,7 +142,7 @@ async function strikeOnce(stage: Stage, scenario: Scenario, first: number): Prom
   let repair: Repair = () => Promise.resolve();
   try {
     repair = await scenario.strike(primary, stage);
-    // Questions to the manager would slow its failover down.
+    // The outage is measured through the compute node alone, so that polling adds no load to the manager.
     await compute.untilWritten(recoveryDeadlineMs);
     await cluster.untilMoved(primary);
     await Promise.all(all.map((writer) => writer.untilWritten(recoveryDeadlineMs)));
