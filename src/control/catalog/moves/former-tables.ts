@@ -11,3 +11,6 @@ const FormerTables = Type.Object({
 
 /** The kind of row that consoles search for. */
 export const formerTables = new LaterWork('del_table_repartition_src_table', FormerTables);
+
+/** The memo of a row without `dropAt`. */
+export const keptMemo = 'kept until somebody drops them';

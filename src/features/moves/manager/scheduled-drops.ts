@@ -1,3 +1,4 @@
+import { keptMemo } from '../../../control/catalog/moves/former-tables.ts';
 import { isJobOfXpanel } from '../../../control/catalog/xpanel.ts';
 import { ownJob } from '../../../control/jobs/directory.ts';
 import type { Services } from '../../../control/jobs/services.ts';
@@ -13,10 +14,14 @@ export function startScheduledDrops(services: Services, resources: Resources): v
     const later = await catalog.database.peek((sql) => catalog.formerTables.list(sql), signal);
     const unwritable = await catalog.database.peek((sql) => catalog.sides.unwritable(sql), signal);
     for (const { job, clusterId, status, info } of later) {
-      if (status !== 'not_started' || info.dropAt === null || info.dropAt > Date.now()) continue;
-      if (unwritable.has(clusterId)) continue;
-      // Earlier versions scheduled these too.
-      if (await catalog.database.peek((sql) => isJobOfXpanel(sql, job), signal)) continue;
+      if (status !== 'not_started' || info.dropAt === null) continue;
+      // Earlier versions scheduled these too. The drop is cancelled at once, because XPanel may delete the user later.
+      if (await catalog.database.peek((sql) => isJobOfXpanel(sql, job), signal)) {
+        const kept = { job, clusterId, info: { ...info, dropAt: null } };
+        await catalog.database.write((sql) => catalog.formerTables.replace(sql, kept, keptMemo), signal);
+        continue;
+      }
+      if (info.dropAt > Date.now() || unwritable.has(clusterId)) continue;
       const paras = { cluster_id: String(clusterId), table_partition_id: String(job) };
       await jobs.submit(ownJob('del_table_partition_source_table', paras));
     }

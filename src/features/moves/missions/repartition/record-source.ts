@@ -1,4 +1,5 @@
 import { clusterId } from '../../../../base/core/ids.ts';
+import { keptMemo } from '../../../../control/catalog/moves/former-tables.ts';
 import type { Step } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import type { RepartitionParas } from './parameters.ts';
@@ -26,8 +27,7 @@ export function recordSource(
       const dropAt = drops ? Date.now() + days * dayMs : null;
       const info = { database: from.database, tables: tables.map((table) => table.from), dropAt };
       const former = { job: jobId, clusterId: clusterId(from.cluster), info };
-      const memo =
-        dropAt === null ? 'kept until somebody drops them' : `dropped at ${new Date(dropAt).toISOString()}`;
+      const memo = dropAt === null ? keptMemo : `dropped at ${new Date(dropAt).toISOString()}`;
       await catalog.database.write((sql) => catalog.formerTables.insert(sql, former, memo), signal);
       return null;
     },
