@@ -1,6 +1,5 @@
 import { stat, statfs } from 'node:fs/promises';
 import type { PathSpace } from '../base/core/agent-protocol.ts';
-import { unlessMissing } from '../base/core/errors/has-code.ts';
 import { makeBaseDirectory } from '../base/system/file-tree.ts';
 
 const mebibyte = 1024 * 1024;
@@ -20,10 +19,10 @@ export async function pathSpace(path: string): Promise<PathSpace> {
   };
 }
 
-/** Leaves out missing directories: the loss of one must not stop the repair of its node, or the checks of the others. */
+/** Leaves out missing and broken directories: one must not stop the repair of its node, or the checks of the others. */
 export async function existingPathSpaces(paths: readonly string[]): Promise<readonly PathSpace[]> {
-  const spaces = await Promise.all([...new Set(paths)].map((path) => unlessMissing(pathSpace(path))));
-  return spaces.filter((space) => space !== undefined);
+  const spaces = await Promise.allSettled([...new Set(paths)].map((path) => pathSpace(path)));
+  return spaces.flatMap((space) => (space.status === 'fulfilled' ? [space.value] : []));
 }
 
 /** Like `pathSpace` for several paths, which are created if missing. */
