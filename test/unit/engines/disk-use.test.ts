@@ -1,4 +1,4 @@
-import { mkdir, truncate, writeFile } from 'node:fs/promises';
+import { mkdir, symlink, truncate, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { existingPathSpaces, pathSpace } from '../../../src/agent/path-space.ts';
@@ -52,6 +52,16 @@ test('the holes of a file need room in a copy, but their deletion frees none', a
   expect(directories[0]?.bytes).toBeLessThan(2 ** 22);
 });
 
+test('the deletion of a node that was moved behind a symbolic link frees nothing', async () => {
+  const [datadir, elsewhere] = [await ownDirectory(), await ownDirectory()];
+  await mkdir(join(elsewhere, 'data'));
+  await writeFile(join(elsewhere, 'data', 't.ibd'), 'page');
+  await symlink(elsewhere, join(datadir, 'n1'));
+  const spec = partly<MysqlInstanceSpec>({ datadir, logdir: datadir, walLogDir: datadir });
+  const { directories } = await diskUseOf(mysqlLayout(instanceId('n1'), spec));
+  expect(directories.filter(({ bytes }) => bytes > 0)).toEqual([]);
+});
+
 test('an agent tells which directories are on one disk', async () => {
   const [one, other] = [await ownDirectory(), await ownDirectory()];
   const [first, second, apart] = await Promise.all([pathSpace(one), pathSpace(other), pathSpace('/proc')]);
@@ -62,6 +72,12 @@ test('an agent tells which directories are on one disk', async () => {
 test('a missing directory does not hide the space of the others', async () => {
   const path = await ownDirectory();
   expect(await existingPathSpaces([join(path, 'lost'), path])).toMatchObject([{ path }]);
+});
+
+test('a directory that cannot be read does not hide the space of the others', async () => {
+  const path = await ownDirectory();
+  await writeFile(join(path, 'file'), '');
+  expect(await existingPathSpaces([join(path, 'file', 'broken'), path])).toMatchObject([{ path }]);
 });
 
 test('a copy has the used part of the redo log, not its capacity', async () => {

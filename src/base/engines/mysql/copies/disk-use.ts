@@ -1,4 +1,4 @@
-import { statfs } from 'node:fs/promises';
+import { lstat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DiskUse } from '../../../core/agent-protocol.ts';
 import { unlessMissing } from '../../../core/errors/has-code.ts';
@@ -21,7 +21,9 @@ export async function diskUseOf({ directories, data, redo }: MysqlLayout): Promi
     const files = (await changingFilesBelow(path)).map((file) => ({ ...file, path: join(path, file.path) }));
     const copied = files.filter((file) => file.path.startsWith(`${data}/`) && tablespace.test(file.path));
     dataBytes += sum(copied, 'bytes');
-    const freed = files.filter((file) => !file.path.startsWith(`${redo}/`));
+    // The deletion of a symbolic link leaves the files behind it.
+    const isDeleted = (await unlessMissing(lstat(path)))?.isDirectory() === true;
+    const freed = files.filter((file) => isDeleted && !file.path.startsWith(`${redo}/`));
     // Restored files have holes. A clone fills them, but their deletion frees nothing.
     const size = (await unlessMissing(statfs(path)))?.type === zfs ? 'bytes' : 'storedBytes';
     measured.push({ path, bytes: sum(freed, size) });
