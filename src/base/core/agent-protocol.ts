@@ -338,7 +338,7 @@ export interface PathSpace {
   readonly totalMb: number;
   readonly usedMb: number;
   readonly availableMb: number;
-  /** Equal for the paths of a machine that share their free space. Absent if the agent cannot tell, or is of an earlier version. */
+  /** Equal for the paths on one file system of a machine. Absent if the agent cannot tell, or is of an earlier version. */
   readonly fileSystem?: string;
 }
 

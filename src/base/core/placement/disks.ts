@@ -17,9 +17,10 @@ const driftMb = 2;
  * decide: two disks rarely have the same size and the same use.
  */
 export function isSameDisk(one: PathSpace, other: PathSpace): boolean {
-  if (one.fileSystem !== undefined || other.fileSystem !== undefined)
-    return one.fileSystem === other.fileSystem;
-  return one.totalMb === other.totalMb && Math.abs(one.usedMb - other.usedMb) <= driftMb;
+  if (one.fileSystem !== other.fileSystem) return false;
+  const isAlike = (size: 'totalMb' | 'usedMb'): boolean => Math.abs(one[size] - other[size]) <= driftMb;
+  // A directory with a project quota shows the quota as its size.
+  return isAlike('totalMb') && (one.fileSystem !== undefined || isAlike('usedMb'));
 }
 
 /** The directories of one reply of an agent, grouped by their disks. */
