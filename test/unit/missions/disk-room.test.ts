@@ -202,6 +202,17 @@ describe('a rebuild', () => {
     expect([await lackIf('10.0.0.1', '2'), await lackIf('10.0.0.2', '1')]).toEqual([null, null]);
   });
 
+  test('does not share the free space with a node whose disk is unknown', async () => {
+    const files = { source: { data: 300 }, target: { data: 300 } };
+    expect((await lackWith({ files }, [nodeAt('other', 3, 'replica')])).lack).toBeNull();
+  });
+
+  test('does not count logs that have a quota of their own on the same file system', async () => {
+    const paths = [disk('/target', { fileSystem: '1' }), disk('/logs', { fileSystem: '1', totalMb: 2000 })];
+    const files = { source: { data: 700 }, target: { data: 50, logs: 700 } };
+    expect((await lackWith({ files, paths })).lack).toContain('at most 150 MiB');
+  });
+
   test.each(['files', 'servers'])('counts only the logs on the disk of the data (%s)', async (teller) => {
     const lackIf = async (fileSystem: string) => {
       const paths = [disk('/target', { fileSystem: '1' }), disk('/logs', { fileSystem })];
@@ -227,6 +238,16 @@ describe('a restore of 60 MiB into each of two directories', () => {
 
   test('fits on two disks that look the same', async () => {
     await expect(restore({ fileSystem: '1' }, { fileSystem: '2' })).resolves.toBeUndefined();
+  });
+
+  test('fits in two quotas of one file system', async () => {
+    await expect(restore({ fileSystem: '1' }, { fileSystem: '1', totalMb: 2000 })).resolves.toBeUndefined();
+  });
+
+  test('goes on with a note if an agent does not report a disk', async () => {
+    const { context, notes } = shardWith({ paths: [disk('/source')] });
+    await requireRoomForImages(context, 1, placement);
+    expect(notes).toEqual([expect.stringContaining('disk of 10.0.0.1:2 is unknown')]);
   });
 
   test('is judged by the sizes of the disks if the agent names no file systems', async () => {

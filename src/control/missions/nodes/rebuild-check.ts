@@ -89,8 +89,10 @@ export async function lackOfRoom(
   const neededMb = dataMb + serverMb;
   const isOnDisk = (file: string): boolean => isSameDisk(diskOf(paths, file) ?? disk, disk);
   const sharing = [target];
-  for (const node of beside)
-    if (node.hostaddr === target.hostaddr && isOnDisk(await datadirOf(node))) sharing.push(node);
+  for (const node of beside.filter(({ hostaddr }) => hostaddr === target.hostaddr)) {
+    const own = diskOf(paths, await datadirOf(node));
+    if (own !== undefined && isSameDisk(own, disk)) sharing.push(node);
+  }
   if (neededMb * sharing.length <= disk.availableMb) return null;
   const [freedMb, ...others] = await Promise.all(
     sharing.map((node) => sizeMb(context, now, node, freedData(isOnDisk))),

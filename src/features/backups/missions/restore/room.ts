@@ -1,6 +1,7 @@
 import type { PathSpace } from '../../../../base/core/agent-protocol.ts';
 import { violationsError } from '../../../../base/core/errors/kluster-error.ts';
 import { shardId } from '../../../../base/core/ids.ts';
+import { colonAddress } from '../../../../base/core/model.ts';
 import { diskOf, isSameDisk } from '../../../../base/core/placement/disks.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
@@ -12,10 +13,11 @@ import type { Placement } from './placement.ts';
  * @throws KlusterError invalid_parameters
  */
 export async function requireRoomForImages(
-  { services, signal }: Context,
+  context: Context,
   target: number,
   { shards }: Placement,
 ): Promise<void> {
+  const { services, signal } = context;
   const machines = new Map<string, readonly PathSpace[]>();
   const needs: { readonly hostaddr: string; readonly disk: PathSpace; neededMb: number }[] = [];
   for (const { id, image } of shards) {
@@ -27,7 +29,10 @@ export async function requireRoomForImages(
       const paths = machines.get(hostaddr) ?? (await agent.stats({ signal })).paths;
       machines.set(hostaddr, paths);
       const disk = diskOf(paths, datadir);
-      if (disk === undefined) continue;
+      if (disk === undefined) {
+        await context.note(`the disk of ${colonAddress(node)} is unknown, so it may lack room for the data`);
+        continue;
+      }
       const neededMb = Math.ceil(image.bytes / 2 ** 20);
       const known = needs.find((need) => need.hostaddr === hostaddr && isSameDisk(need.disk, disk));
       if (known === undefined) needs.push({ hostaddr, disk, neededMb });
