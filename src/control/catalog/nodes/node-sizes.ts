@@ -12,8 +12,8 @@ export async function setMemory(sql: Sql, instance: InstanceId, memoryMb: number
 export async function raiseMetadataMemory(sql: Sql, at: HostPort, memoryMb: number): Promise<void> {
   await sql.execute(
     `UPDATE kluster_instances instance JOIN meta_db_nodes node ON node.id = instance.meta_node_id
-        SET instance.memory_mb = GREATEST(instance.memory_mb, ?) WHERE node.hostaddr = ? AND node.port = ?`,
-    [memoryMb, at.hostaddr, at.port],
+        SET instance.memory_mb = ? WHERE node.hostaddr = ? AND node.port = ? AND instance.memory_mb < ?`,
+    [memoryMb, at.hostaddr, at.port, memoryMb],
   );
 }
 
