@@ -118,3 +118,59 @@ begin; insert into t values (2, 2, 0)
 B: insert into t values (3, 2, 5), (6, 6, 6) on conflict (code) do update set n = 1 where t.n > 0 returning *
 commit
 B: table t
+
+-- case: rival-gets-a-lower-primary-key
+create table t (id int primary key, code int unique, n int); insert into t values (3, 3, 0)
+begin; insert into t values (9, 1, 0)
+B: insert into t values (3, 1, 5) on conflict (code) do update set n = excluded.n returning *
+update t set id = 1 where id = 9; commit
+B: table t
+
+-- case: rival-is-reinserted-with-a-lower-primary-key
+create table t (id int primary key, code int unique, n int); insert into t values (3, 3, 0)
+begin; insert into t values (9, 1, 0)
+B: insert into t values (3, 1, 5), (20, 20, 5) on conflict (code) do update set n = t.n + excluded.n returning *
+delete from t where id = 9; insert into t values (1, 1, 100); commit
+B: table t
+
+-- case: do-nothing-and-a-rival-with-a-lower-primary-key
+create table t (id int primary key, code int unique, n int); insert into t values (3, 3, 0)
+begin; insert into t values (9, 1, 0)
+B: insert into t values (3, 1, 5), (20, 20, 5) on conflict (code) do nothing
+update t set id = 1 where id = 9; commit
+B: table t
+
+-- case: local-arbiter-of-a-distributed-table-and-a-lower-primary-key
+create table t (tenant int, id int, code int, n int, primary key (tenant, id), unique (tenant, code)); insert into t values (1, 3, 3, 0)
+K: alter table t set (distribute_by = tenant, partitions = 2)
+begin; insert into t values (1, 9, 1, 0)
+B: insert into t values (1, 3, 1, 5) on conflict (tenant, code) do update set n = excluded.n returning *
+update t set id = 1 where id = 9; commit
+B: table t
+
+-- case: expression-arbiter-and-a-lower-primary-key
+create table t (id int primary key, mail text, n int); create unique index on t (lower(mail)); insert into t values (3, 'c', 0)
+begin; insert into t values (9, 'Ann', 0)
+B: insert into t values (3, 'ANN', 5) on conflict (lower(mail)) do update set n = excluded.n returning *
+update t set id = 1 where id = 9; commit
+B: table t
+
+-- case: arbiter-of-the-compute-node-comes-home
+create collation blind (provider = icu, locale = 'und-u-ks-level2', deterministic = false)
+create table t (id int primary key, name text collate blind unique, n int); insert into t values (3, 'c', 0)
+K: alter table t set (distribute_by = id, partitions = 2)
+begin; insert into t values (1, 'Ann', 0)
+B: insert into t values (3, 'ANN', 5) on conflict (name) do update set n = excluded.n returning *
+update t set id = 4 where id = 1; commit
+B: table t
+
+-- case: exclusion-arbiter-elsewhere-and-coming-home
+create table t (id int primary key, during int4range, constraint apart exclude using gist (during with &&)); insert into t values (3, '[100,101)')
+K: alter table t set (distribute_by = id, partitions = 2)
+begin; insert into t values (1, '[1,10)')
+B: insert into t values (3, '[5,6)') on conflict on constraint apart do nothing returning *
+commit
+begin; insert into t values (2, '[20,30)')
+B: insert into t values (3, '[25,26)'), (7, '[50,51)') on conflict on constraint apart do nothing returning *
+update t set id = 4 where id = 2; commit
+B: table t

@@ -178,14 +178,17 @@ finds_rival(void *argument, TupleTableSlot *row)
 {
 	KlusterModify *modify = argument;
 	MemoryContext caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
+	bool is_in_own_part;
 	ListCell *cell;
 
 	KLUSTER_ASSERT(row != NULL && modify->rival == NULL);
-	foreach(cell, probe(modify, row, true, rival_locking(modify)))
+	/* Probes ask the other parts, and the searches only cover keys of the shard. */
+	is_in_own_part = kluster_must_skip(modify->written_keys, modify->arbiters, row);
+	foreach(cell, is_in_own_part ? NIL : probe(modify, row, true, rival_locking(modify)))
 		if (modify->rival == NULL)
 			modify->rival = await_rival(modify, lfirst(cell), rival_locking(modify));
 	MemoryContextSwitchTo(caller);
-	return modify->rival != NULL;
+	return is_in_own_part || modify->rival != NULL;
 }
 
 static void

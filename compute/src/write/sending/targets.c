@@ -66,16 +66,19 @@ has_all_rows(KlusterConnection *connection, const KlusterConflicts *conflicts)
 	return conflicts->searches != NIL;
 }
 
-/* The first round waits for whoever writes the values, who can move them to a partition that was searched before. */
+/*
+ * The first round waits for whoever writes the values. That writer can move them to a place that was searched before: another
+ * partition, or a lower primary key in the same index.
+ */
 static bool
 is_explained_by_arbiters(KlusterConnection *connection, const KlusterChange *change)
 {
 	const KlusterConflicts *conflicts = change->conflicts;
+	bool has_rivals = conflicts->finds_rival != NULL && change->is_revocable;
 
-	if (conflicts->finds_rival == NULL || !change->is_revocable)
-		return has_all_rows(connection, conflicts);
 	for (int round = 0; round < 2; round++)
-		if (has_all_rows(connection, conflicts) || conflicts->finds_rival(conflicts->argument, change->row))
+		if (has_all_rows(connection, conflicts) ||
+			(has_rivals && conflicts->finds_rival(conflicts->argument, change->row)))
 			return true;
 	return false;
 }
