@@ -438,7 +438,7 @@ static KlusterProof
 after_duplicate(const void *argument)
 {
 	if (!OidIsValid(*(const Oid *) argument))
-		return kluster_prove_beside_writers();
+		return kluster_prove_beside_writers(READS_BEFORE_DUPLICATE);
 	return kluster_are_lists_current(*(const Oid *) argument, READS_BEFORE_DUPLICATE) ? KLUSTER_PROVED
 																					  : KLUSTER_OUTDATED;
 }

@@ -201,6 +201,12 @@ kluster_are_lists_current(Oid relid, int newest)
 	return true;
 }
 
+static Size
+size_of_list(const KlusterRowList *list)
+{
+	return sizeof(uint64) * list->count;
+}
+
 /* False if a table has no list. */
 static bool
 make_lists(Entry *entry)
@@ -220,7 +226,7 @@ make_lists(Entry *entry)
 		if (list == NULL)
 			break;
 		lists = lappend(lists, list);
-		bytes += sizeof(uint64) * list->count;
+		bytes += size_of_list(list);
 	}
 	MemoryContextSwitchTo(caller);
 	if (list_length(lists) == list_length(entry->read.joined))
@@ -251,6 +257,7 @@ free_entry(Entry *entry)
 	bytes -= strlen(entry->read.sql);
 	foreach(cell, entry->lists)
 	{
+		bytes -= size_of_list(lfirst(cell));
 		pfree(((KlusterRowList *) lfirst(cell))->sql);
 		pfree(((KlusterRowList *) lfirst(cell))->alias);
 	}
@@ -349,7 +356,7 @@ kluster_prove_for_commit(void)
 }
 
 KlusterProof
-kluster_prove_beside_writers(void)
+kluster_prove_beside_writers(int newest)
 {
 	ListCell *cell;
 
@@ -357,8 +364,11 @@ kluster_prove_beside_writers(void)
 	{
 		Entry *entry = lfirst(cell);
 		List *unlocked = NIL;
-		KlusterProof proof = lock_for_commit(entry, &unlocked);
+		KlusterProof proof;
 
+		if (entry->lists != NIL && foreach_current_index(cell) < list_length(entries) - newest)
+			continue;
+		proof = lock_for_commit(entry, &unlocked);
 		if (proof == KLUSTER_PROVED)
 			proof = compare_lists(entry, InvalidOid);
 		if (proof != KLUSTER_PROVED)

@@ -64,8 +64,11 @@ extern KlusterProof kluster_preserve_reads(KlusterReadFilter filter, const void 
 /* For the commit: proves all reads, and takes the turns. It waits for other writers only if a read has too many rows for a list. */
 extern KlusterProof kluster_prove_for_commit(void);
 
-/* Like kluster_prove_reads(), but waits only as the commit does. A read that meets an open writer is compared by its lists, and stays in the set. */
-extern KlusterProof kluster_prove_beside_writers(void);
+/*
+ * Like kluster_prove_reads(), but waits only as the commit does. A read that meets an open writer is compared by its lists, and stays
+ * in the set. Of the reads with lists, only so many of the `newest` count; the commit proves the others.
+ */
+extern KlusterProof kluster_prove_beside_writers(int newest);
 
 /* Are the listed rows of the table still the committed ones? InvalidOid: of all tables. Only so many of the `newest` reads count. */
 extern bool kluster_are_lists_current(Oid relid, int newest);
