@@ -14,6 +14,7 @@ import {
 } from '../../../control/jobs/plan.ts';
 import type { Services } from '../../../control/jobs/services.ts';
 import { cutoverField, cutoverTime, isDue } from '../../../control/missions/clusters/cutover.ts';
+import { LagTrend } from '../core/rows/lag-trend.ts';
 import { alone, settled } from './keep/advance.ts';
 import { changeImport, importNow } from './keep/sides.ts';
 import { switchToCluster, switchToSource } from './keep/switch.ts';
@@ -38,8 +39,6 @@ const pollMs = 200;
 const windowPollMs = 1000;
 /** In ms; a switch begins only when the other side is at most so far behind. */
 const smallLagMs = 1000;
-/** In ms; how long a job waits for changes that do not flow. A failover or a restart takes less. */
-const patienceMs = 60_000;
 const switchMs = 1_800_000;
 
 const switchParas = Type.Object({
@@ -125,19 +124,19 @@ async function lagOf(
  * @param isTime whether to go on; until then problems do not count
  */
 async function awaitFlow(context: Context, id: number, isTime: () => boolean = () => true): Promise<void> {
-  let best = { lagMs: Infinity, at: performance.now() };
+  let trend = new LagTrend(performance.now());
   for (;;) {
     const { lagMs, problem, isApplying } = await lagOf(context, id);
     if (!isTime()) {
       await sleep(windowPollMs, context.signal);
-      best = { lagMs: Infinity, at: performance.now() };
+      trend = new LagTrend(performance.now());
       continue;
     }
     // It takes as long as the changed tables are large.
-    if (isApplying) best = { lagMs: Infinity, at: performance.now() };
+    if (isApplying) trend = new LagTrend(performance.now());
     if (lagMs !== null && lagMs <= smallLagMs) return;
-    if (lagMs !== null && lagMs < best.lagMs) best = { lagMs, at: performance.now() };
-    if (performance.now() - best.at > patienceMs)
+    trend.add(lagMs, performance.now());
+    if (trend.isStuck)
       throw new KlusterError(
         'import_not_flowing',
         `the changes of import ${String(id)} do not flow: ${problem ?? 'the lag does not shrink'}`,
