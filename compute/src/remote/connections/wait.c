@@ -123,32 +123,43 @@ event_of_long_wait(const KlusterConnection *connection, TimestampTz *since)
 	return PG_WAIT_EXTENSION;
 }
 
-/*
- * Returns the earliest time for the next look. A slow look has met an overloaded shard, so the pause is as long as the
- * look was. It ends with the wait: the next statement may find the shard recovered.
- */
-static TimestampTz
-look_meanwhile(const KlusterConnection *connection)
+#define MOST_OMITTED_LOOKS 16
+
+/* A slow look has met an overloaded shard, and may have cost it a login. Each one in a row doubles the looks that this wait then omits. */
+typedef struct Looks
+{
+	int pause;
+	int to_omit;
+} Looks;
+
+static void
+look_meanwhile(const KlusterConnection *connection, Looks *looks)
 {
 	const KlusterLongWait *wait = kluster_long_wait;
 	TimestampTz begun = GetCurrentTimestamp();
-	TimestampTz ended;
 
 	if (wait == NULL || wait->connection != connection || connection->sending || connection->stream != NULL)
-		return 0;
+		return;
+	if (looks->to_omit > 0)
+	{
+		looks->to_omit--;
+		return;
+	}
 	/* It waits too. */
 	kluster_long_wait = NULL;
 	wait->look(wait);
 	kluster_long_wait = wait;
-	ended = GetCurrentTimestamp();
-	return ended + (ended - begun);
+	looks->pause = TimestampDifferenceExceeds(begun, GetCurrentTimestamp(), KLUSTER_LOOK_MILLISECONDS)
+					   ? Min(Max(looks->pause * 2, 1), MOST_OMITTED_LOOKS)
+					   : 0;
+	looks->to_omit = looks->pause;
 }
 
 int
 kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
 {
 	TimestampTz long_since = connection->waits_since;
-	TimestampTz next_look = 0;
+	Looks looks = {0, 0};
 	int events = 0;
 
 	if (wishes & (MYSQL_WAIT_READ | MYSQL_WAIT_EXCEPT))
@@ -183,8 +194,8 @@ kluster_wait(KlusterConnection *connection, int wishes, TimestampTz until)
 		prepare_wait_set(connection, events);
 		if (WaitEventSetWait(connection->wait_set, timeout, &happened, 1, shown) == 0)
 		{
-			if (timeout > 0 && until == 0 && GetCurrentTimestamp() >= next_look)
-				next_look = look_meanwhile(connection);
+			if (timeout > 0 && until == 0)
+				look_meanwhile(connection, &looks);
 			if (timeout > 0)
 				continue;
 			connection->given_up = moved;
