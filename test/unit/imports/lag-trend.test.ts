@@ -20,13 +20,28 @@ describe('the lag before a switch', () => {
     expect(stuckAt((second) => 90_000 - 100 * second + 1000 * (second % 10))).toBeNull();
   });
 
-  it('is given up after a minute without changes', () => {
-    expect(stuckAt(() => null)).toBe(60);
-    expect(stuckAt((second) => (second < 2 ? 1200 : null))).toBe(90);
+  it('is awaited if it still grows for a while after a restart', () => {
+    const afterRestart = (second: number): number => (second < 70 ? 1000 * second : 77_000 - 100 * second);
+    expect(stuckAt((second) => (second < 2 ? 1200 : second < 45 ? null : afterRestart(second)))).toBeNull();
+  });
+
+  it('is given up after three periods without changes', () => {
+    expect(stuckAt(() => null)).toBe(90);
+    expect(stuckAt((second) => (second < 2 ? 1200 : null))).toBe(120);
   });
 
   it('is given up if it stays, or grows in rounds', () => {
-    expect(stuckAt(() => 5000)).toBe(90);
-    expect(stuckAt((second) => 2000 + 100 * second + 1000 * (second % 10))).toBe(90);
+    expect(stuckAt(() => 5000)).toBe(120);
+    expect(stuckAt((second) => 2000 + 100 * second + 1000 * (second % 10))).toBe(120);
+  });
+
+  it.each([
+    [
+      'a follower that crashes each minute',
+      (second: number) => ((second + 55) % 60 < 20 ? 5000 + 1000 * second : null),
+    ],
+    ['a burst in each minute', (second: number) => 5000 + 1000 * ((second + 50) % 60)],
+  ])('is given up for %s', (_, lagAt) => {
+    expect(stuckAt(lagAt)).not.toBeNull();
   });
 });
