@@ -20,3 +20,38 @@ B: select catch_duplicates(25) -- at once
 rollback
 B: insert into t values (3, 3, 0); commit
 select count(*) from t
+
+-- case: a-listed-check-before-25-reads-makes-the-duplicate-a-conflict
+create table t (id int primary key, code int unique, n int); insert into t values (3, 3, 0)
+create table r (id int primary key, n int); insert into r select g, 0 from generate_series(1, 30) g
+K: alter table t set (distribute_by = id, partitions = 2)
+B: begin isolation level serializable; select * from t where code = 5
+B: insert into t values (2, 2, 0)
+B: do $$ begin for i in 1..25 loop perform n from r where id = i; end loop; end $$
+begin isolation level serializable; select * from t where code = 5; insert into t values (1, 5, 0); commit
+B: insert into t values (4, 5, 0)
+B: rollback
+B: table t
+
+-- case: a-check-of-an-ordinary-table-before-25-reads
+create table t (id int primary key, code int unique, n int); insert into t values (3, 3, 0)
+create table r (id int primary key, n int); insert into r select g, 0 from generate_series(1, 30) g
+B: begin isolation level serializable; select * from t where code = 5
+B: insert into t values (2, 2, 0)
+B: do $$ begin for i in 1..25 loop perform n from r where id = i; end loop; end $$
+begin isolation level serializable; select * from t where code = 5; insert into t values (1, 5, 0); commit
+B: insert into t values (4, 5, 0)
+B: rollback
+B: table t
+
+-- case: two-queries-of-16-partitions-follow-the-check
+create table t (id int primary key, code int unique, n int); insert into t values (3, 3, 0)
+K: alter table t set (distribute_by = id, partitions = 16)
+B: begin isolation level serializable; select * from t where code = 5
+B: select * from t where code = 6
+B: select * from t where code = 7
+B: insert into t select g, g, 0 from generate_series(100, 199) g
+begin isolation level serializable; select * from t where code = 5; insert into t values (1, 5, 0); commit
+B: insert into t values (4, 5, 0)
+B: rollback
+B: table t

@@ -25,7 +25,10 @@
 /* After this many failed proofs in a row, the next transaction of the session works with locks. */
 #define MOST_FAILURES 3
 
-/* So many of the last reads decide about its error. With all of them, a loop that catches duplicates would take quadratic time. */
+/*
+ * All reads decide about the error of a transaction's first duplicate, and so many of the last about later ones. Otherwise a loop that
+ * catches duplicates would take quadratic time.
+ */
 #define READS_BEFORE_DUPLICATE 20
 
 typedef enum Method
@@ -43,6 +46,7 @@ typedef struct Isolation
 	bool has_changed; /* rows */
 	bool is_fixed;	  /* the snapshots were imported */
 	bool lacks_gate;
+	bool has_met_duplicate;
 	bool lacks_reads;	 /* the read set is incomplete */
 	SnapshotData moment; /* of the catalogs, just before the snapshots */
 	List *hidden;		 /* tables in which the snapshots may have uncommitted rows */
@@ -437,17 +441,21 @@ kluster_before_write(const KlusterWrite *write)
 static KlusterProof
 after_duplicate(const void *argument)
 {
-	if (!OidIsValid(*(const Oid *) argument))
-		return kluster_prove_beside_writers(READS_BEFORE_DUPLICATE);
-	return kluster_are_lists_current(*(const Oid *) argument, READS_BEFORE_DUPLICATE) ? KLUSTER_PROVED
-																					  : KLUSTER_OUTDATED;
+	Oid relid = *(const Oid *) argument;
+	int newest = isolation.has_met_duplicate ? READS_BEFORE_DUPLICATE : PG_INT32_MAX;
+
+	if (!OidIsValid(relid))
+		return kluster_prove_beside_writers(newest);
+	return kluster_are_lists_current(relid, newest) ? KLUSTER_PROVED : KLUSTER_OUTDATED;
 }
 
 void
 kluster_before_duplicate_error(Oid relid)
 {
-	if (isolation.method == SNAPSHOTS && IsolationIsSerializable())
-		prove(after_duplicate, &relid);
+	if (isolation.method != SNAPSHOTS || !IsolationIsSerializable())
+		return;
+	prove(after_duplicate, &relid);
+	isolation.has_met_duplicate = true;
 }
 
 static KlusterProof

@@ -207,6 +207,20 @@ size_of_list(const KlusterRowList *list)
 	return sizeof(uint64) * list->count;
 }
 
+static void
+free_lists(List *lists)
+{
+	ListCell *cell;
+
+	foreach(cell, lists)
+	{
+		bytes -= size_of_list(lfirst(cell));
+		pfree(((KlusterRowList *) lfirst(cell))->sql);
+		pfree(((KlusterRowList *) lfirst(cell))->alias);
+	}
+	list_free_deep(lists);
+}
+
 /* False if a table has no list. */
 static bool
 make_lists(Entry *entry)
@@ -231,6 +245,8 @@ make_lists(Entry *entry)
 	MemoryContextSwitchTo(caller);
 	if (list_length(lists) == list_length(entry->read.joined))
 		entry->lists = lists;
+	else
+		free_lists(lists);
 	entry->epoch = kluster_branch_epoch;
 	return entry->lists != NIL;
 }
@@ -252,16 +268,8 @@ prove_with_locks(const Entry *entry)
 static void
 free_entry(Entry *entry)
 {
-	ListCell *cell;
-
 	bytes -= strlen(entry->read.sql);
-	foreach(cell, entry->lists)
-	{
-		bytes -= size_of_list(lfirst(cell));
-		pfree(((KlusterRowList *) lfirst(cell))->sql);
-		pfree(((KlusterRowList *) lfirst(cell))->alias);
-	}
-	list_free_deep(entry->lists);
+	free_lists(entry->lists);
 	list_free(unconstify(List *, entry->read.joined));
 	pfree(unconstify(char *, entry->read.sql));
 	pfree(entry);
