@@ -174,3 +174,8 @@ begin; insert into t values (2, '[20,30)')
 B: insert into t values (3, '[25,26)'), (7, '[50,51)') on conflict on constraint apart do nothing returning *
 update t set id = 4 where id = 2; commit
 B: table t
+
+-- case: a-later-row-of-the-batch-with-two-arbiters-is-no-explanation
+create table t (id int primary key, code int unique, live bool); create unique index on t (code) where live; insert into t values (3, 3, true)
+insert into t values (3, 1, true), (20, 1, false) on conflict (code) where live do nothing
+table t

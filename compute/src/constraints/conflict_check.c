@@ -29,6 +29,9 @@
 /* A former row is compared with about this many written ones. The shard searches for the others, so that the time does not grow with the square of the rows. */
 #define RECENT_ROWS 250
 
+/* After so many, ON CONFLICT leaves the row to the check at the end of the statement. */
+#define MOST_WAITS 3
+
 /* A column or expression of the index. */
 typedef struct Part
 {
@@ -671,6 +674,22 @@ first_conflict(KlusterConflictCheck *check, const KlusterIndexRow *row, const ch
 	return found;
 }
 
+/* The writer for whom a search waits can move its row to a place that was searched before. So only a search that has not waited shows that there is none. */
+static char *
+locked_conflict(KlusterConflictCheck *check, const KlusterIndexRow *row, const char *locking)
+{
+	char *found = NULL;
+
+	for (int waits = 0; found == NULL && waits < MOST_WAITS; waits++)
+	{
+		found = first_conflict(check, row, psprintf("%s NOWAIT", locking));
+		if (found != NULL || !kluster_search_has_met_lock(check->own->search))
+			break;
+		found = first_conflict(check, row, locking);
+	}
+	return found;
+}
+
 char *
 kluster_find_conflict(KlusterConflictCheck *check, TupleTableSlot *slot, const char *locking)
 {
@@ -681,9 +700,11 @@ kluster_find_conflict(KlusterConflictCheck *check, TupleTableSlot *slot, const c
 	if (tuple == NULL)
 		return NULL;
 	row = row_of(check, tuple);
-	found = first_conflict(check, &row, locking);
-	if (found != NULL && kluster_uses_snapshots() && first_conflict(check, &row, "") == NULL)
-		kluster_raise_concurrent_update();
+	found = locked_conflict(check, &row, locking);
+	if (found == NULL)
+		return NULL;
+	check->found = kluster_rows_of(check->relid, found);
+	kluster_require_found_in_snapshot(check);
 	return found;
 }
 

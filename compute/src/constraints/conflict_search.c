@@ -14,6 +14,9 @@
 #include "index/index_column.h"
 #include "read/locking/key_wait.h"
 #include "remote/connection.h"
+#include "remote/statements/result.h"
+#include "remote/statements/statement.h"
+#include "remote/connections/level.h"
 #include "table/exclusion.h"
 #include "table/keys/key_form.h"
 #include "table/keys/overflow.h"
@@ -68,6 +71,7 @@ struct KlusterConflictSearch
 	KlusterResult *result;
 	char **fields;
 	unsigned long *lengths;
+	bool has_met_lock;
 };
 
 static Oid
@@ -387,14 +391,24 @@ kluster_start_conflict_search(KlusterConflictSearch *search, const KlusterIndexR
 							  const char *locking)
 {
 	StringInfoData sql;
+	KlusterConnection *connection;
 
 	initStringInfo(&sql);
 	appendStringInfoString(&sql, search->select);
 	kluster_append_conflict_rows(&sql, search, rows, count);
 	appendStringInfoString(&sql, locking);
-	search->result = kluster_query(kluster_connection_for(search->relid, search->shard,
-														  *locking != '\0' ? KLUSTER_WRITE : KLUSTER_READ),
-								   sql.data);
+	connection =
+		kluster_connection_for(search->relid, search->shard, *locking != '\0' ? KLUSTER_WRITE : KLUSTER_READ);
+	search->result = kluster_query_start_as(connection, sql.data, kluster_writing_level(),
+											strstr(locking, "NOWAIT") != NULL);
+	(void) kluster_columns(search->result);
+}
+
+bool
+kluster_search_has_met_lock(const KlusterConflictSearch *search)
+{
+	KLUSTER_ASSERT(search->result == NULL);
+	return search->has_met_lock;
 }
 
 TupleTableSlot *
@@ -405,6 +419,7 @@ kluster_next_conflict_candidate(KlusterConflictSearch *search)
 
 	if (!kluster_fetch(search->result, &search->fields, &search->lengths))
 	{
+		search->has_met_lock = kluster_is_refused(search->result);
 		kluster_close(search->result);
 		search->result = NULL;
 		return NULL;

@@ -38,6 +38,9 @@ extern void kluster_append_conflict_rows(StringInfo sql, KlusterConflictSearch *
 extern void kluster_start_conflict_search(KlusterConflictSearch *search, const KlusterIndexRow *rows,
 										  int count, const char *locking);
 
+/* After the last row of a search with NOWAIT: has a lock ended it early? */
+extern bool kluster_search_has_met_lock(const KlusterConflictSearch *search);
+
 /* The next row, perhaps with only the columns that the index reads, in the current memory context; NULL at the end. */
 extern TupleTableSlot *kluster_next_conflict_candidate(KlusterConflictSearch *search);
 

@@ -127,7 +127,7 @@ kluster_check_former_keys(const List *keys, TupleTableSlot *before, const Bitmap
 }
 
 bool
-kluster_must_skip(const List *keys, const List *arbiters, TupleTableSlot *row)
+kluster_must_skip(const List *keys, const List *arbiters, TupleTableSlot *row, const char *locking)
 {
 	const ListCell *cell;
 
@@ -137,7 +137,7 @@ kluster_must_skip(const List *keys, const List *arbiters, TupleTableSlot *row)
 
 		if (!written->key->is_unique_at_shard &&
 			(arbiters == NIL || list_member_oid(arbiters, written->key->index)) &&
-			kluster_find_conflict(written->check, row, " FOR SHARE") != NULL)
+			kluster_find_conflict(written->check, row, locking) != NULL)
 			return true;
 	}
 	return false;

@@ -56,10 +56,11 @@ extern List *kluster_undecided_keys(const List *keys, int least);
 extern void kluster_forget_unique_keys(const List *keys);
 
 /*
- * For ON CONFLICT DO NOTHING: does one of the constraints forbid the new row? `arbiters`: the indexes of the constraints
+ * For ON CONFLICT: does one of the constraints forbid the new row? `arbiters`: the indexes of the constraints
  * that count; NIL: all. Only the rows of the table itself count, and not those of other partitions.
  */
-extern bool kluster_must_skip(const List *keys, const List *arbiters, TupleTableSlot *row);
+extern bool
+kluster_must_skip(const List *keys, const List *arbiters, TupleTableSlot *row, const char *locking);
 
 /* Call it at the end of the statement, with the keys of all its tables, after their probe. */
 extern void kluster_check_written_keys(const List *keys);

@@ -172,6 +172,13 @@ rival_locking(const KlusterModify *modify)
 	return modify->upsert != NULL && modify->has_global_arbiter ? " FOR UPDATE" : " FOR SHARE";
 }
 
+bool
+kluster_has_rival_in_own_part(KlusterModify *modify, TupleTableSlot *row)
+{
+	return modify->has_global_arbiter &&
+		   kluster_must_skip(modify->written_keys, modify->arbiters, row, rival_locking(modify));
+}
+
 /* Another key has refused the row. That is no error if a transaction that is writing the values of an arbiter commits. */
 static bool
 finds_rival(void *argument, TupleTableSlot *row)
@@ -183,7 +190,7 @@ finds_rival(void *argument, TupleTableSlot *row)
 
 	KLUSTER_ASSERT(row != NULL && modify->rival == NULL);
 	/* Probes ask the other parts, and the searches only cover keys of the shard. */
-	is_in_own_part = kluster_must_skip(modify->written_keys, modify->arbiters, row);
+	is_in_own_part = kluster_has_rival_in_own_part(modify, row);
 	foreach(cell, is_in_own_part ? NIL : probe(modify, row, true, rival_locking(modify)))
 		if (modify->rival == NULL)
 			modify->rival = await_rival(modify, lfirst(cell), rival_locking(modify));

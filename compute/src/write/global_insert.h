@@ -21,6 +21,9 @@ extern void kluster_prepare_global_keys(KlusterModify *modify, const ModifyTable
  */
 extern TupleTableSlot *kluster_find_rival(KlusterModify *modify, TupleTableSlot *row);
 
+/* For ON CONFLICT, after a wait: the awaited writer may have moved its row here. Arbiters of the shard do not count; they refuse the row. */
+extern bool kluster_has_rival_in_own_part(KlusterModify *modify, TupleTableSlot *row);
+
 /*
  * After a revocable INSERT: returns whether the row stays. Otherwise it is taken back, and must be sent again unless `modify->rival`
  * is set. Raises the error for a duplicate. `attempt`: counts from 0.

@@ -594,7 +594,6 @@ store_single(KlusterModify *modify, TupleTableSlot *row, uint64 (*send)(KlusterM
 {
 	MemoryContext caller;
 	uint64 stored;
-	int attempt = 0;
 
 	modify->rival = NULL;
 	if (modify->settled_keys != NIL)
@@ -604,12 +603,12 @@ store_single(KlusterModify *modify, TupleTableSlot *row, uint64 (*send)(KlusterM
 	caller = MemoryContextSwitchTo(GetPerTupleMemoryContext(modify->estate));
 	kluster_check_upserted_keys(modify);
 	modify->is_revocable = true;
-	do
-		stored = send(modify, row);
-	while (stored > 0 && !kluster_keep_new_row(modify, row, attempt++) && modify->rival == NULL);
+	stored = send(modify, row);
+	for (int attempt = 0; stored > 0 && !kluster_keep_new_row(modify, row, attempt); attempt++)
+		stored = modify->rival != NULL || kluster_has_rival_in_own_part(modify, row) ? 0 : send(modify, row);
 	modify->is_revocable = false;
 	MemoryContextSwitchTo(caller);
-	return modify->rival == NULL ? stored : 0;
+	return stored;
 }
 
 uint64
@@ -664,7 +663,7 @@ is_excluded(KlusterModify *modify, TupleTableSlot *slot)
 		return false;
 	kluster_before_change(modify);
 	caller = MemoryContextSwitchTo(modify->scratch);
-	excluded = kluster_must_skip(modify->written_keys, modify->arbiters, slot) ||
+	excluded = kluster_must_skip(modify->written_keys, modify->arbiters, slot, " FOR SHARE") ||
 			   kluster_find_rival(modify, slot) != NULL;
 	MemoryContextSwitchTo(caller);
 	MemoryContextReset(modify->scratch);
@@ -775,18 +774,29 @@ kluster_insert(EState *estate, ResultRelInfo *target, TupleTableSlot *slot, Tupl
 }
 
 /*
- * Can the searches still tell what has become of each row, if this one is sent with those that wait? They must be different, or all
- * empty. `seen`: has the earlier ones.
+ * Can the searches still tell what has become of each row, if this one is sent with those that wait? The rows must differ in
+ * each arbiter, or all be in none. `seen`: has the earlier keys.
  */
 static bool
 stays_traceable(KlusterModify *modify, HTAB *seen, TupleTableSlot *slot)
 {
 	MemoryContext caller = MemoryContextSwitchTo(modify->scratch);
 	const List *waiting = modify->conflicts->searches;
-	const char *search = search_text(modify, slot);
-	bool is_empty = *search == '\0';
-	bool is_new = is_empty || kluster_note(seen, search, (int) strlen(search));
+	bool is_empty = true;
+	bool is_new = true;
+	ListCell *cell;
 
+	foreach(cell, modify->searched)
+	{
+		KlusterArbiter *arbiter = lfirst(cell);
+		const char *key;
+
+		if (!kluster_make_key(modify, arbiter, slot))
+			continue;
+		key = psprintf("%d%s", foreach_current_index(cell), arbiter->key.data);
+		is_empty = false;
+		is_new &= kluster_note(seen, key, (int) strlen(key));
+	}
 	MemoryContextSwitchTo(caller);
 	MemoryContextReset(modify->scratch);
 	return waiting == NIL || (is_new && is_empty == (*(const char *) linitial(waiting) == '\0'));

@@ -10,7 +10,7 @@
 extern KlusterResult *
 kluster_start_result(KlusterConnection *connection, const char *sql, int level, bool is_question);
 
-/* A question has one row, which comes again if a failover interrupts it. It ends without an error if NOWAIT meets a lock. Has it? */
+/* The rows of a question come again if a failover interrupts it. It ends without an error if NOWAIT meets a lock. Has it? */
 extern bool kluster_is_refused(const KlusterResult *result);
 
 /*
