@@ -21,7 +21,7 @@ describe('the lag before a switch', () => {
   });
 
   it('is awaited if it still grows for a while after a restart', () => {
-    const afterRestart = (second: number): number => (second < 70 ? 1000 * second : 77_000 - 100 * second);
+    const afterRestart = (second: number): number => (second < 70 ? 1000 * second : 105_000 - 500 * second);
     expect(stuckAt((second) => (second < 2 ? 1200 : second < 45 ? null : afterRestart(second)))).toBeNull();
   });
 
