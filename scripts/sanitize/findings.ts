@@ -1,3 +1,5 @@
+import { runProgram } from '../../src/control/setup/run-program.ts';
+
 /** A frame with debug information names its source file instead of its library. */
 const ownFrame = /kluster\.so|libmariadb| src\/\S+\.[ch]:\d/u;
 
@@ -13,4 +15,20 @@ export function findingsIn(report: string): readonly string[] {
       if (/^(?:Direct|Indirect) leak/mu.test(paragraph)) return ownFrame.test(paragraph);
       return /ERROR: AddressSanitizer|runtime error:/u.test(paragraph);
     });
+}
+
+const bareFrame = /\((\/[^\s()]+)\+(0x[\da-f]+)\)/u;
+
+/** Adds function and source line to the frames that have only a file and an offset. */
+export async function withSourceLines(finding: string): Promise<string> {
+  const lines: string[] = [];
+  for (const line of finding.split('\n')) {
+    const [, file, offset] = bareFrame.exec(line) ?? [];
+    const place =
+      file === undefined || offset === undefined
+        ? ''
+        : (await runProgram(['addr2line', '--functions', '--pretty-print', '--exe', file, offset])).stdout;
+    lines.push(`${line} ${place}`.trimEnd());
+  }
+  return lines.join('\n');
 }

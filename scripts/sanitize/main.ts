@@ -9,7 +9,7 @@ import { buildForTests } from '../../src/control/setup/compute-extension.ts';
 import { SetupError } from '../../src/control/setup/report.ts';
 import { runOrFail } from '../../src/control/setup/run-program.ts';
 import { runExtensionTests } from '../test-postgres/extension-tests.ts';
-import { findingsIn } from './findings.ts';
+import { findingsIn, withSourceLines } from './findings.ts';
 
 /**
  * `npm run sanitize [-- [--postgres <directory>] [filter…]]`: runs the tests of the extension with
@@ -42,7 +42,7 @@ async function main(args: readonly string[]): Promise<number> {
     };
     const passed = await runExtensionTests(positionals, environment);
     const findings = await findingsOf(reports);
-    for (const finding of findings) process.stdout.write(`${finding}\n\n`);
+    for (const finding of findings) process.stdout.write(`${await withSourceLines(finding)}\n\n`);
     process.stdout.write(`sanitize: ${String(findings.length)} findings\n`);
     return passed && findings.length === 0 ? 0 : 1;
   } finally {

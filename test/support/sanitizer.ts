@@ -12,7 +12,14 @@ export function sanitizerEnvironment(
   const [preload, reports] = [environment[preloadVariable], environment[reportsVariable]];
   if (preload === undefined || reports === undefined) return {};
   // Exit status 0, because PostgreSQL would treat another one as a crash.
-  const address = ['detect_leaks=1', 'exitcode=0', 'abort_on_error=1', `log_path=${reports}/address`];
+  // Each process reports the leaks of PostgreSQL when it ends. Finding their source lines would take most of the run.
+  const address = [
+    'detect_leaks=1',
+    'exitcode=0',
+    'abort_on_error=1',
+    'symbolize=0',
+    `log_path=${reports}/address`,
+  ];
   const undefinedBehaviour = ['print_stacktrace=1', `log_path=${reports}/undefined`];
   return {
     LD_PRELOAD: preload,

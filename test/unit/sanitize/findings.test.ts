@@ -1,5 +1,9 @@
+import { execFileSync } from 'node:child_process';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { findingsIn } from '../../../scripts/sanitize/findings.ts';
+import { findingsIn, withSourceLines } from '../../../scripts/sanitize/findings.ts';
+import { scratchDirectory } from '../../support/scratch.ts';
 
 const report = `
 =================================================================
@@ -37,4 +41,14 @@ test('every error of an address and every undefined behaviour is one', () => {
     ),
   ).toHaveLength(2);
   expect(findingsIn('')).toEqual([]);
+});
+
+test('a frame without symbols gets its function and source line', async () => {
+  const directory = await scratchDirectory();
+  const [source, object] = [join(directory, 'leaky.c'), join(directory, 'leaky.o')];
+  await writeFile(source, 'void leaks(void) {}\n');
+  execFileSync('gcc', ['-g', '-c', '-o', object, source]);
+  expect(await withSourceLines(`Direct leak\n    #1 0x2  (${object}+0x0)`)).toBe(
+    `Direct leak\n    #1 0x2  (${object}+0x0) leaks at ${source}:1`,
+  );
 });
