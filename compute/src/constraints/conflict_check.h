@@ -5,6 +5,8 @@
  * finds the rows of other transactions that are not committed yet, and waits for their end. If two transactions write conflicting rows,
  * the one that checks last finds the row of the other, since both write first and check then. If both wait for each other, MySQL ends
  * one of them with a deadlock. So a row that was found to have no conflict needs no further check: whoever writes another one checks it.
+ *
+ * A row that gets another primary key counts as written, as in PostgreSQL. It may move to a place that a running search has passed.
  */
 #ifndef KLUSTER_CONFLICT_CHECK_H
 #define KLUSTER_CONFLICT_CHECK_H

@@ -210,13 +210,13 @@ select_text(const KlusterConflictSearch *search)
 
 /*
  * Names the index, because MySQL would read a small table without it, and wait for rows with other values that other
- * transactions have written.
+ * transactions have written. It could also read all rows in an index whose order changes with other columns.
  */
 static char *
 from_text(const KlusterConflictSearch *search, const char *index)
 {
 	if (index == NULL)
-		return psprintf(" FROM %s", search->side.table);
+		return psprintf(" FROM %s FORCE INDEX (PRIMARY)", search->side.table);
 	return psprintf(" FROM %s FORCE INDEX (%s) WHERE ", search->side.table, kluster_identifier(index));
 }
 

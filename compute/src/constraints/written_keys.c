@@ -24,10 +24,9 @@ begin(Relation relation, KlusterDeferrableKey *key)
 static bool
 has_any(const KlusterDeferrableKey *key, const AttrNumber *columns, int count)
 {
-	for (int i = 0; i < key->count; i++)
-		for (int k = 0; k < count; k++)
-			if (key->columns[i] == columns[k])
-				return true;
+	for (int i = 0; i < count; i++)
+		if (bms_is_member(columns[i], key->watched))
+			return true;
 	return key->count == 0;
 }
 
@@ -59,10 +58,7 @@ kluster_add_written_keys(const List *keys, TupleTableSlot *row)
 static bool
 is_changed(const KlusterDeferrableKey *key, const Bitmapset *changed)
 {
-	for (int i = 0; i < key->count; i++)
-		if (bms_is_member(key->columns[i], changed))
-			return true;
-	return false;
+	return bms_overlap(key->watched, changed);
 }
 
 void

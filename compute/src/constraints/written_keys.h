@@ -22,7 +22,7 @@ typedef struct KlusterWrittenKey
 	bool has_met_lock;	 /* in the last probe */
 } KlusterWrittenKey;
 
-/* The keys of the table that have any of the columns; NIL if there are none. */
+/* The keys of the table that watch any of the columns; NIL if there are none. */
 extern List *kluster_begin_written_keys(Relation relation, const AttrNumber *columns, int count);
 
 /*

@@ -17,6 +17,7 @@
 #include "table/deferrable_key.h"
 #include "table/global_key.h"
 #include "table/keys/key_form.h"
+#include "table/options.h"
 #include "table/table_shape.h"
 
 static bool
@@ -40,6 +41,13 @@ global_of(Relation index)
 			   : InvalidOid;
 }
 
+static Bitmapset *
+watched_by(Relation index)
+{
+	return bms_union(kluster_index_definition(index)->sources,
+					 kluster_key_columns(index->rd_index->indrelid));
+}
+
 static KlusterDeferrableKey *
 read_key(Relation index)
 {
@@ -60,10 +68,11 @@ read_key(Relation index)
 	key->columns = palloc(sizeof(AttrNumber) * (bms_num_members(sources) + 1));
 	while ((column = bms_next_member(sources, column)) >= 0)
 		key->columns[key->count++] = (AttrNumber) column;
+	key->watched = watched_by(index);
 	return key;
 }
 
-/* `columns`: only the keys with one of them; NULL: all. */
+/* `columns`: only the keys that watch one of them; NULL: all. */
 static List *
 keys_on(Relation relation, const Bitmapset *columns)
 {
@@ -77,7 +86,7 @@ keys_on(Relation relation, const Bitmapset *columns)
 		if (kluster_is_unconcerned_index(lfirst_oid(cell)))
 			continue;
 		index = index_open(lfirst_oid(cell), AccessShareLock);
-		if ((columns == NULL || bms_overlap(kluster_index_definition(index)->sources, columns)) &&
+		if ((columns == NULL || bms_overlap(watched_by(index), columns)) &&
 			(kluster_enforcer(index) == KLUSTER_BY_COMPUTE_NODE || OidIsValid(global_of(index))))
 			keys = lappend(keys, read_key(index));
 		index_close(index, AccessShareLock);

@@ -29,6 +29,7 @@ typedef struct KlusterDeferrableKey
 	bool has_expressions; /* or a condition, or NULLS NOT DISTINCT */
 	int count;
 	AttrNumber *columns;	 /* also those in its expressions and its condition */
+	Bitmapset *watched;		 /* these and the primary key: a change of one needs a check (conflict_check.h) */
 	bool deferred;			 /* unless SET CONSTRAINTS says otherwise */
 	Oid global;				 /* kluster_global_index() */
 	bool is_unique_at_shard; /* so only the other partitions are left to check */
@@ -37,7 +38,7 @@ typedef struct KlusterDeferrableKey
 /* The KlusterDeferrableKeys of a table whose MySQL table is managed; NIL for other tables. */
 extern List *kluster_deferrable_keys(Relation relation);
 
-/* Does one of them have any of these columns? `columns`: attribute numbers, without an offset. */
+/* Does one of them watch any of these columns? `columns`: attribute numbers, without an offset. */
 extern bool kluster_has_deferrable_key_on(Relation relation, const Bitmapset *columns);
 
 #endif

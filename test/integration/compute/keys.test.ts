@@ -90,6 +90,27 @@ test.for(['citext', 'text COLLATE blind'])(
   },
 );
 
+test.for([
+  ['v text COLLATE blind UNIQUE', 'a', 'A'],
+  ['v int UNIQUE DEFERRABLE', '1', '1'],
+  ['v circle, EXCLUDE USING gist (v WITH &&)', '<(0,0),1>', '<(1,0),1>'],
+])(
+  'a row that gets a lower primary key does not escape the waiting check of %s',
+  async ([key, first, second]) => {
+    const [one, two] = await sessionsWith(
+      'moved',
+      `CREATE TABLE moved (id int PRIMARY KEY, ${key}) WITH (shard = 1)`,
+    );
+    await one.query('BEGIN');
+    await one.query('INSERT INTO moved VALUES (9, $1)', [first]);
+    const rival = two.query('INSERT INTO moved VALUES (20, $1)', [second]);
+    const mover = untilOneWaits().then(() => one.query('UPDATE moved SET id = 1 WHERE id = 9; COMMIT'));
+    const outcomes = await Promise.allSettled([rival, mover]);
+    expect(outcomes.map(({ status }) => status).toSorted()).toEqual(['fulfilled', 'rejected']);
+    expect((await two.query('SELECT id FROM moved')).rows).toHaveLength(1);
+  },
+);
+
 test('checks of keys read only the rows that can conflict', async () => {
   const [one] = await sessionsWith(
     'counted_child, counted',
