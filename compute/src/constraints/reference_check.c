@@ -105,7 +105,8 @@ is_still_stored(KlusterReference *reference, const KlusterKeyRow *row)
 	bool skips_earlier = reference->key->not_valid && !reference->is_validating && !reference->only_reads &&
 						 kluster_is_managed(relid) && kluster_table(relid)->has_stamps;
 
-	return finds(reference, skips_earlier ? KLUSTER_FIND_WRITTEN : KLUSTER_FIND_REFERENCING, row);
+	return skips_earlier ? finds(reference, KLUSTER_FIND_WRITTEN, row)
+						 : kluster_has_referencing(reference, row);
 }
 
 /* In this order one query is mostly enough. */

@@ -70,7 +70,7 @@ kluster_add_changed_keys(const List *keys, TupleTableSlot *row, const Bitmapset 
 	{
 		KlusterWrittenKey *written = lfirst(cell);
 
-		if (!OidIsValid(written->key->global) || is_changed(written->key, changed))
+		if (is_changed(written->key, changed))
 			written->count += kluster_add_conflicting(written->check, row) ? 1 : 0;
 	}
 }

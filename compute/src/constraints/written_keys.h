@@ -31,7 +31,7 @@ extern List *kluster_begin_written_keys(Relation relation, const AttrNumber *col
  */
 extern void kluster_add_written_keys(const List *keys, TupleTableSlot *row);
 
-/* The same for an UPDATE. Other partitions need not be asked for values that have stayed. `changed`: attribute numbers. */
+/* The same for an UPDATE. A row that keeps its values and its primary key needs no check. `changed`: attribute numbers. */
 extern void kluster_add_changed_keys(const List *keys, TupleTableSlot *row, const Bitmapset *changed);
 
 /* Before that, for an UPDATE: a constraint that is not deferrable has refused earlier rows that conflict with the former one. */
