@@ -10,6 +10,8 @@
  *   starts after this moment and locks the rows on the first shard too, so it waits for this transaction.
  * - A transaction that locks its rows later also changes them on the new shard. If a row is not copied yet,
  *   this has no effect there, and the copy reads the changed row. If it is copied, it is changed on both.
+ * - The copy goes by the primary key, so it would miss a row that is not copied yet and gets a lower one. Such a
+ *   change of a key is refused.
  *
  * If a compute node finds an unknown shard in the list, it waits until the manager has sent the new topology.
  * Schema changes do the same; the list is changed under the definitions lock.

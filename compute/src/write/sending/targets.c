@@ -10,8 +10,10 @@
 #include "catalog/pg_type.h"
 #include "parser/parse_coerce.h"
 #include "parser/scansup.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/assertion.h"
 #include "constraints/reference_ahead.h"
 #include "read/covered_rows.h"
 #include "read/own_changes.h"
@@ -28,6 +30,7 @@
 #include "remote/statements/metadata.h"
 #include "remote/statements/statement.h"
 #include "remote/transactions/isolation.h"
+#include "write/sending/change_text.h"
 #include "write/sending/journal.h"
 #include "write/sending/key_reuse.h"
 #include "write/sending/locked_duplicate.h"
@@ -437,6 +440,23 @@ change_one(const KlusterChange *change, uint32 shard)
 	return execute(change, shard, KLUSTER_WRITE);
 }
 
+static bool
+may_change_primary_keys(const KlusterChange *change)
+{
+	const KlusterChangeText *text;
+	const Bitmapset *keys;
+
+	if (change->operation != CMD_UPDATE || change->keeps_primary_keys)
+		return false;
+	text = kluster_read_change(change->sql);
+	KLUSTER_ASSERT(text != NULL);
+	keys = kluster_key_columns(change->relation);
+	for (int column = -1; (column = bms_next_member(keys, column)) >= 0;)
+		if (kluster_assigned_value(text, kluster_column_name(change->relation, (AttrNumber) column)) != NULL)
+			return true;
+	return false;
+}
+
 /*
  * Executes the change on a shard whose copies are incomplete. There it can find fewer rows than on the first
  * shard, where it affected `first`. So an INSERT that skips existing rows would wrongly store them here.
@@ -449,8 +469,16 @@ change_filling(const KlusterChange *change, uint32 shard, uint64 first)
 				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 				 errmsg("shard %u was added for mirrored tables while the statement was running", shard),
 				 errhint("Run the transaction again.")));
-	if ((change->conflicts == NULL && !change->locks_duplicate) || first > 0)
-		(void) change_one(change, shard);
+	if ((change->conflicts != NULL || change->locks_duplicate) && first == 0)
+		return;
+	if (change_one(change, shard) < first && may_change_primary_keys(change))
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errmsg(
+				 "cannot change the primary key of a row of mirrored table \"%s\" before new shard %u has got it",
+				 get_rel_name(change->relation), shard),
+			 errhint("Run the transaction again after the shard has been added.")));
 }
 
 static void
