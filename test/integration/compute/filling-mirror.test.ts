@@ -2,6 +2,7 @@ import type { Client } from 'pg';
 import { beforeAll, expect, test } from 'vitest';
 import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
 import { applyTopology } from '../../../src/base/engines/postgres/topology.ts';
+import { someoneWaits } from '../../support/clusters/lock-waits.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { rowsAt } from '../../support/second-compute-node.ts';
 import { outcomeOf } from '../../support/sql/isolation-cases.ts';
@@ -32,6 +33,12 @@ async function copy(table: string, after: string | null, rows: number): Promise<
   return answer.rows[0]?.position ?? null;
 }
 
+async function expectWholeAfter(table: string, position: string | null): Promise<void> {
+  for (let after = position; after !== null;) after = await copy(table, after, 100);
+  const rows = `SELECT * FROM ${stored(table)} ORDER BY 1, 2`;
+  expect(await rowsAt(node, 2, rows), table).toEqual(await rowsAt(node, 1, rows));
+}
+
 /** The new shard has the cities up to 50, and the streets of those up to 30, when the statement runs. */
 async function outcomeDuringCopy(statement: string): Promise<string> {
   await session.query(`DELETE FROM city; INSERT INTO city SELECT i, i, 0 FROM generate_series(10, 90, 10) AS i;
@@ -40,11 +47,7 @@ async function outcomeDuringCopy(statement: string): Promise<string> {
   const positions = { city: await copy('city', null, 5), street: await copy('street', null, 2) };
   const outcome = await outcomeOf(session, statement);
   await session.query('COMMIT');
-  for (const [table, position] of Object.entries(positions)) {
-    for (let after = position; after !== null;) after = await copy(table, after, 100);
-    const rows = `SELECT * FROM ${stored(table)} ORDER BY 1, 2`;
-    expect(await rowsAt(node, 2, rows), table).toEqual(await rowsAt(node, 1, rows));
-  }
+  for (const [table, position] of Object.entries(positions)) await expectWholeAfter(table, position);
   return outcome;
 }
 
@@ -74,4 +77,28 @@ test.for([
   expect(await outcomeDuringCopy(statement)).toBe('error 40001');
   expect(await outcomeOf(session, statement)).not.toContain('error');
   await session.query('COMMIT');
+});
+
+/** Returns the position in a new table of nine rows, of which the new shard has five. */
+async function halfCopied(table: string): Promise<string | null> {
+  await session.query(`CREATE TABLE ${table} (id int PRIMARY KEY, wanted int) WITH (shard = all);
+    INSERT INTO ${table} SELECT i, i FROM generate_series(10, 90, 10) AS i`);
+  await rowsAt(node, 2, `DELETE FROM ${stored(table)}`);
+  return copy(table, null, 5);
+}
+
+test('an update that changes the key only because of the writer for whom it has waited is refused too', async () => {
+  const position = await halfCopied('awaited');
+  await session.query('BEGIN; UPDATE awaited SET wanted = 1 WHERE id = 90');
+  const outcome = outcomeOf(await node.session(), 'UPDATE awaited SET id = wanted WHERE id = 90');
+  await someoneWaits(node, 1);
+  await session.query('COMMIT');
+  expect(await outcome).toBe('error 40001');
+  await expectWholeAfter('awaited', position);
+});
+
+test('the copy begins again if the name of the key has passed to another column', async () => {
+  const position = await halfCopied('renamed');
+  await session.query('ALTER TABLE renamed RENAME id TO former_id; ALTER TABLE renamed ADD id bigint');
+  await expectWholeAfter('renamed', position);
 });

@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "catalog/pg_class.h"
+#include "common/hashfn.h"
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
@@ -273,6 +274,24 @@ last_value(const Copy *copy, const char *name)
 	elog(ERROR, "column %s of a primary key was not read", name);
 }
 
+/* A comment that begins each position. After DDL between two calls, the same names can mean other columns or another order. */
+static char *
+key_mark(Oid relid, const List *key)
+{
+	const Bitmapset *columns = kluster_key_columns(relid);
+	const char *text = "";
+	const ListCell *cell;
+
+	foreach(cell, key)
+		text = psprintf("%s%s,", text, kluster_identifier(lfirst(cell)));
+	for (int column = -1; (column = bms_next_member(columns, column)) >= 0;)
+		text =
+			psprintf("%s%s %d %u,", text, kluster_identifier(kluster_column_name(relid, (AttrNumber) column)),
+					 column, get_atttype(relid, (AttrNumber) column));
+	return psprintf("/* " UINT64_FORMAT " */ ",
+					hash_bytes_extended((const unsigned char *) text, (int) strlen(text), 0));
+}
+
 /* The condition for the rows after the last copied one, in a form for which MySQL uses the key. */
 static char *
 position(const Copy *copy)
@@ -336,6 +355,8 @@ copy_rows(Copy *copy, uint32 from, uint32 to, const char *select)
 	}
 	kluster_close(result);
 	store_rows(copy, to);
+	/* Fails if the locks were lost with the connection, so that a writer may have come between. */
+	kluster_execute(source, "DO 0", NULL);
 	return rows;
 }
 
@@ -349,6 +370,7 @@ kluster_copy_mirrored(PG_FUNCTION_ARGS)
 	int rows;
 	KlusterTable *table;
 	Copy copy = {NULL};
+	const char *mark;
 	char *after = PG_ARGISNULL(2) ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(2));
 
 	require_superuser();
@@ -367,10 +389,13 @@ kluster_copy_mirrored(PG_FUNCTION_ARGS)
 	from = kluster_first_mirror();
 	copy.table = kluster_table_text(table->database, table->table);
 	copy.key = read_key(from, table);
+	mark = key_mark(relation, copy.key);
+	if (after != NULL)
+		after = strncmp(after, mark, strlen(mark)) == 0 ? after + strlen(mark) : NULL;
 	prepare_session(from, copy.key == NIL ? "REPEATABLE-READ" : "READ-COMMITTED");
 	prepare_session(to, "READ-COMMITTED");
 	rows = rows_at_once(from, table, PG_GETARG_INT32(3));
 	if (copy_rows(&copy, from, to, select_text(&copy, after, rows)) < rows || copy.key == NIL)
 		PG_RETURN_NULL();
-	PG_RETURN_TEXT_P(cstring_to_text(position(&copy)));
+	PG_RETURN_TEXT_P(cstring_to_text(psprintf("%s%s", mark, position(&copy))));
 }
