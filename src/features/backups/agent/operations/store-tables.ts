@@ -83,15 +83,16 @@ async function store(context: OperationContext, request: Request, folder: Sealed
     compute: { ...from, password: passwords.compute },
     primaries: shards.map((shard) => ({ ...shard, user, password: passwords.storage })),
   };
-  return withSnapshot(source, request.tables, signal, async (session, tables) => {
+  return withSnapshot(source, request, signal, async (session, { listed, sharded: tables }) => {
+    const selected = { ...request, tables: [...listed] };
     const takenAt = new Date().toISOString();
-    const dump = (options: readonly string[]) => definitions(context, request, passwords.compute, options);
+    const dump = (options: readonly string[]) => definitions(context, selected, passwords.compute, options);
     await add(await dump(['--section=pre-data']));
     for (const statement of await persistenceOf(session, tables, 'partitioned')) await add(`${statement};\n`);
     for (const statement of await storageParametersOf(session, tables, 'partitioned'))
       await add(`${statement};\n`);
     for (const table of tables) for await (const lines of readRows(session, table)) await add(lines);
-    for (const { id } of await selectedObjects(session, request))
+    for (const { id } of await selectedObjects(session, selected))
       for await (const statement of objectStatements(session, id)) await add(statement);
     // Values of sequences, and rows that are on the compute node. After the rows, so that no sequence is behind them.
     await add(await dump(['--section=data']));

@@ -1,3 +1,6 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { NamedTables } from '../../../../base/core/parameters/table-name.ts';
+import { withPostgres } from '../../../../base/engines/postgres/connection.ts';
 import type { TableName } from '../../../../base/engines/mysql/user-tables.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { withMysql } from '../../../../base/engines/mysql/session/connection.ts';
@@ -8,6 +11,7 @@ import { withTextSession } from '../../../../base/engines/postgres/text-session.
 import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
 import type { SqlAddress, SqlSession } from '../../../../base/engines/sql.ts';
 import { sleep } from '../../../../base/core/timing.ts';
+import { tablesOf } from '../../engines/named-tables.ts';
 import type { SelectedTable } from './dump-program.ts';
 
 /** The primary of a shard. */
@@ -26,35 +30,63 @@ const attempts = 20;
 /** In ms; applications can finish their transactions meanwhile. */
 const againMs = 2000;
 
+type Named = Pick<NamedTables, 'schema' | 'table'>;
+
+interface Survey {
+  readonly listed: readonly SelectedTable[];
+  readonly places: readonly ShardedTable[];
+}
+
+export interface SnapshotTables {
+  /** Also views and partitioned tables. */
+  readonly listed: readonly SelectedTable[];
+  readonly sharded: readonly SelectedTable[];
+}
+
 /**
  * Opens a session of a compute node that reads all rows as they were at one moment, on all shards. If the tables are
  * on several shards, nobody can write to them for the time that it takes to open one snapshot per shard.
- * @throws KlusterError copied_table_busy
+ * @throws KlusterError copied_table_busy, tables_not_found
  */
 export async function withSnapshot<T>(
   { compute, primaries }: SnapshotSource,
-  wanted: readonly SelectedTable[],
+  named: Named,
   signal: AbortSignal,
-  work: (session: SqlSession, tables: readonly SelectedTable[]) => Promise<T>,
+  work: (session: SqlSession, tables: SnapshotTables) => Promise<T>,
 ): Promise<T> {
-  const nameOf = (schema: string, table: string): string => JSON.stringify([schema, table]);
-  const names = new Set(wanted.map(({ schema, table }) => nameOf(schema, table)));
-  const places = (await readShardedTables(compute, signal, compute.database)).filter(({ schema, name }) =>
-    names.has(nameOf(schema, name)),
-  );
-  const locks = locksFor(places, primaries);
   return withTextSession(compute, signal, async (session) => {
     await refuseViews(session);
-    for (let attempt = 1; !(await open(session, { places, locks }, signal)); attempt += 1) {
-      if (attempt === attempts)
-        throw new KlusterError('copied_table_busy', 'transactions of several seconds write to the tables');
+    for (let attempt = 1; attempt <= attempts; attempt += 1) {
+      const found = await survey(compute, named, signal);
+      const { listed, places } = found;
+      const isOpen = await open(session, { places, locks: locksFor(places, primaries) }, signal);
+      // A migration for which it has waited may have put rows into tables that were not listed.
+      if (isOpen && isDeepStrictEqual(await survey(compute, named, signal), found)) {
+        const sharded = places.map(({ schema, name }) => ({ schema, table: name, hasRows: true }));
+        return work(session, { listed, sharded });
+      }
+      await session.query('ROLLBACK');
       await sleep(againMs, signal);
     }
-    return work(
-      session,
-      places.map(({ schema, name }) => ({ schema, table: name, hasRows: true })),
+    throw new KlusterError(
+      'copied_table_busy',
+      'transactions of several seconds write to the tables, or DDL changes them all the time',
     );
   });
+}
+
+async function survey(
+  compute: SnapshotSource['compute'],
+  named: Named,
+  signal: AbortSignal,
+): Promise<Survey> {
+  const listed = await withPostgres(compute, signal, (session) => tablesOf(session, named));
+  if (listed.length === 0)
+    throw new KlusterError('tables_not_found', 'the tables have just been dropped or renamed');
+  const nameOf = (schema: string, table: string): string => JSON.stringify([schema, table]);
+  const names = new Set(listed.map(({ schema, table }) => nameOf(schema, table)));
+  const sharded = await readShardedTables(compute, signal, compute.database);
+  return { listed, places: sharded.filter(({ schema, name }) => names.has(nameOf(schema, name))) };
 }
 
 /**
@@ -98,7 +130,6 @@ async function open(
     return true;
   } catch (error) {
     if (!(error instanceof EngineSqlError) || error.errno !== lockTimeout) throw error;
-    await session.query('ROLLBACK');
     return false;
   }
 }

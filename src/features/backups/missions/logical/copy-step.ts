@@ -17,14 +17,8 @@ import {
   servingComputeNode,
 } from '../../../../control/missions/clusters/compute-session.ts';
 import type { LogicalRestorePrepared, RestoredItem } from './prepared.ts';
-import {
-  makeWay,
-  partsOf,
-  removeTables,
-  renameTables,
-  tablesOf,
-  type FoundTable,
-} from './restored-tables.ts';
+import { makeWay, partsOf, removeTables, renameTables } from './restored-tables.ts';
+import { tablesOf, type FoundTable } from '../../engines/named-tables.ts';
 
 const deadlineMs = 24 * 3_600_000;
 

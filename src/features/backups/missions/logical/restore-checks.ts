@@ -10,7 +10,7 @@ import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { onCompute, servingComputeNode } from '../../../../control/missions/clusters/compute-session.ts';
 import type { LogicalRestorePrepared, RestoredItem } from './prepared.ts';
-import { tablesOf } from './restored-tables.ts';
+import { tablesOf } from '../../engines/named-tables.ts';
 
 type Asking = Pick<Context, 'services' | 'signal'>;
 

@@ -17,7 +17,7 @@ import {
   servingComputeNode,
 } from '../../../../control/missions/clusters/compute-session.ts';
 import type { LogicalBackupPrepared, StoredEntry } from './backup-prepared.ts';
-import { tablesOf, type FoundTable } from './restored-tables.ts';
+import { tablesOf, type FoundTable } from '../../engines/named-tables.ts';
 import { stalledMs } from '../../../../base/core/progress.ts';
 
 const noSuchDatabase = '3D000';
@@ -100,6 +100,7 @@ async function store(context: Context, { prepared, entry, comp }: Storing): Prom
     sealedPasswords: host.seal('operation-passwords', JSON.stringify(passwords)),
     schema: named.schema,
     table: named.table,
+    // Agents of earlier versions do not list them again.
     tables: tables.map((table) => ({ ...table })),
     shards: await primaries(context, id),
     storageUser: accounts.management.user,
