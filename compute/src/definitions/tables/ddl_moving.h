@@ -3,7 +3,7 @@
  *
  * The job copies the rows, but not the definition, so a change would be lost, or end the job. The metadata server knows
  * the tables from the state of the jobs. So nothing has to be released, and no compute node can miss the end of a job.
- * A job that has started after this check finds the change in the binary log, and ends.
+ * A job that has started after this check finds the change in the definition or in the binary log, and ends.
  */
 #ifndef KLUSTER_DDL_MOVING_H
 #define KLUSTER_DDL_MOVING_H

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { textOf, type SqlSession, overAllTables, numberOf } from '../sql.ts';
 import { EngineSqlError } from '../sql-error.ts';
 import { atTable } from './at-table.ts';
@@ -95,6 +96,13 @@ async function definitionOf(
     definition: `(${rest.replace(/,$/, '')}\n${lines.slice(end).join('\n')}`,
     foreignKeys: parts.filter((line) => foreignKey.test(line)).map((line) => line.trim().replace(/,$/, '')),
   };
+}
+
+/** Changes with the columns, indexes, checks and options of the table, but not with its rows. */
+export async function definitionDigest(session: SqlSession, table: TableName): Promise<string> {
+  const { definition } = await definitionOf(session, table);
+  const withoutCounter = definition.replace(/^(\) ENGINE=\w+) AUTO_INCREMENT=\d+/m, '$1');
+  return createHash('sha256').update(withoutCounter).digest('hex');
 }
 
 const name = '`(?:[^`]|``)+`';

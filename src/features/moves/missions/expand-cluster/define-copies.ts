@@ -5,6 +5,7 @@ import { colonAddress, isInUse, type HostPort } from '../../../../base/core/mode
 import { atTable } from '../../../../base/engines/mysql/at-table.ts';
 import { executedGtids, waitForGtids } from '../../../../base/engines/mysql/replication/gtid.ts';
 import {
+  definitionDigest,
   dropTables,
   expectFiles,
   linkCopies,
@@ -23,7 +24,7 @@ import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { moveOf, shardsOf, type Move, placeholderOf, sharingBeforeImage } from './move.ts';
 import { closeFormerWays } from './way-back.ts';
 import { tableText } from '../../../../control/queries/tables/tables-to-move.ts';
-import { isPhysical } from './prepared.ts';
+import { defined, isPhysical, stepPaths } from './prepared.ts';
 import type { Way } from './way.ts';
 import { stalledMs } from '../../../../base/core/progress.ts';
 import { trackApplier } from '../../../../base/engines/mysql/replication/applier-progress.ts';
@@ -52,10 +53,11 @@ export function defineCopies(prepared: ExpandPrepared): Step<Services> {
         // No image may be taken while the files of the copies are discarded.
         await untilAlone(context);
       }
+      const digests = await definitionDigests(context, move);
       await makeCopies(context, move, isPhysical(prepared) ? 'physical' : 'logical');
       const { database } = context.services.catalog;
       await database.write((sql) => setMoveStage(sql, move.job, 'dumped'), context.signal);
-      return null;
+      return { digests };
     },
     async undo(context) {
       const move = moveOf(context, prepared);
@@ -64,6 +66,32 @@ export function defineCopies(prepared: ExpandPrepared): Step<Services> {
       await database.write((sql) => setMoveStage(sql, move.job, 'failed'), context.signal);
     },
   };
+}
+
+async function definitionDigests(context: Context, move: Move): Promise<string[]> {
+  const { source } = await shardsOf(context, move);
+  return source.access.mysql(source.primary, context.signal, async (session) => {
+    const digests: string[] = [];
+    for (const table of move.tables)
+      digests.push(await atTable(table, () => definitionDigest(session, table)));
+    return digests;
+  });
+}
+
+/**
+ * DDL that began before the job can end between `define` and the position from which the binary log is followed.
+ * @throws KlusterError moving_table_defined
+ */
+export async function requireSameDefinitions(context: Context, move: Move): Promise<void> {
+  const before = context.outputOf(stepPaths.define, defined);
+  if (before === null) return;
+  const digests = await definitionDigests(context, move);
+  const changed = move.tables.find((_, index) => digests[index] !== before.digests[index]);
+  if (changed !== undefined)
+    throw new KlusterError(
+      'moving_table_defined',
+      `${tableText(changed)} was changed by DDL during its copy`,
+    );
 }
 
 /** Also deletes files that were not imported. */

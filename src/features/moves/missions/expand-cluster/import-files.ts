@@ -6,7 +6,7 @@ import { storePosition } from '../../engines/mysql/row-applier.ts';
 import type { Step } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import { failoverRetry } from '../../../../control/missions/nodes/instances.ts';
-import { awaitReplicas, dropFiles } from './define-copies.ts';
+import { awaitReplicas, dropFiles, requireSameDefinitions } from './define-copies.ts';
 import { moveOf, shardsOf, placeholderOf } from './move.ts';
 import { copied, isPhysical, stepPaths } from './prepared.ts';
 import { stalledMs } from '../../../../base/core/progress.ts';
@@ -31,6 +31,7 @@ export function importFiles(prepared: ExpandPrepared): Step<Services> {
     async run(context) {
       const move = moveOf(context, prepared);
       const { gtids } = context.outputOf(stepPaths.copy, copied);
+      await requireSameDefinitions(context, move);
       const { source, target } = await shardsOf(context, move);
       const copies = move.tables.map(({ database, table, copy }) => ({
         from: { database, table },

@@ -9,12 +9,19 @@ const pathOf = (key: string): string => `${root}/${key}`;
 
 export const stepPaths = {
   root,
+  define: pathOf('define'),
   copy: pathOf('copy'),
   switch: pathOf('switch'),
   image: pathOf('image'),
 } as const;
 
 /** Outputs of steps. */
+export const defined = Type.Union([
+  /** The `definitionDigest` of each table. */
+  Type.Object({ digests: Type.Array(Type.String()) }),
+  /** From earlier versions. */
+  Type.Null(),
+]);
 export const copied = Type.Object({
   bytes: Type.Integer(),
   /** Transactions of the source that the copy includes, as a GTID set. */
