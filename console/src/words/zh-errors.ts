@@ -32,6 +32,10 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
   job_not_retryable: ['只有失败的任务可以重新提交。', '等待任务结束，或提交新的请求。'],
   idempotency_conflict: ['此 Idempotency-Key 已用于另一个请求。', '为新请求使用新的键。'],
   job_cancelled: ['任务已取消，它创建的一切都已移除。', '需要时重新提交请求。'],
+  admission_deadline: [
+    '服务器没有及时回应对请求的检查。未创建任务。',
+    '用 `kluster doctor` 查找被锁定的表和缓慢的服务器，然后重新发送请求。',
+  ],
   step_deadline: ['某个步骤没有在期限内结束。', '查看该步骤的原因和所在机器的日志，然后重试任务。'],
   internal: ['服务器自身出错。', '查看管理器日志，并附上此时刻的日志行报告问题。'],
   not_leader: ['此管理器（已）不是领导者。', '在元数据表 cluster_mgr_nodes 中找到领导者并向它请求。'],

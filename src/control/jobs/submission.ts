@@ -2,6 +2,7 @@ import type { MetadataDatabase } from '../catalog/database/database.ts';
 import { clustersOf } from '../catalog/nodes/clusters-of.ts';
 import { findIdempotentJob, insertJob } from '../catalog/jobs.ts';
 import type { NewJob, StoredJob } from '../catalog/job-records.ts';
+import { isDeadlineError } from '../../base/core/abort.ts';
 import { KlusterError, violationsError } from '../../base/core/errors/kluster-error.ts';
 import type { JobId } from '../../base/core/ids.ts';
 import { sortedJson, type Json, type JsonObject } from '../../base/core/json.ts';
@@ -41,6 +42,11 @@ async function admittedLocks<Services>(
   paras: AnyParas,
 ): Promise<readonly string[]> {
   const admission = await mission.admit(services, paras).catch((error: unknown) => {
+    if (isDeadlineError(error))
+      throw new KlusterError(
+        'admission_deadline',
+        `the checks for ${mission.jobType} have timed out; a table may be locked`,
+      );
     throw withoutSecretsOf(mission.paras, paras as JsonObject, error);
   });
   if (!admission.admitted) throw violationsError(admission.violations);

@@ -31,3 +31,11 @@ test('a refusal at the admission repeats no secret that a server has quoted', as
     'the server refuses ********',
   );
 });
+
+test('an admission that times out is no internal error', async () => {
+  const admit = () =>
+    Promise.reject(new DOMException('The operation was aborted due to timeout', 'TimeoutError'));
+  await expect(admittedRequest({ ...sampleMission, admit }, {}, { shards: 1 })).rejects.toMatchObject({
+    kind: 'admission_deadline',
+  });
+});

@@ -141,6 +141,12 @@ export const errorCatalogue = {
     meaning: 'The job was cancelled. Everything that it had created was removed.',
     hint: 'Nothing to do. To run it after all, send the request again.',
   },
+  admission_deadline: {
+    code: 70001,
+    status: 504,
+    meaning: 'The servers did not answer the checks of a request in time. No job was created.',
+    hint: 'Look for locked tables and slow servers with `kluster doctor`. Then send the request again.',
+  },
   step_deadline: {
     code: 70002,
     status: 504,
