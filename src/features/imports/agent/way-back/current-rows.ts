@@ -9,12 +9,15 @@ import { bytesOfRows, fittingCount } from '../../../../base/changes/pipeline/bat
 import type { Part } from '../../engines/postgres/way-back/cluster-tables.ts';
 import type { CurrentRow } from '../../engines/postgres/way-back/net-changes.ts';
 
-function selectFrom({ old, name }: Part): string {
+function selectFrom({ old }: Part, relation: string): string {
   const values = old.columns.map(
     (column, index) => `entry.${quoteIdentifier(column.name)}::text AS v${String(index)}`,
   );
-  return `SELECT ${values.join(', ')} FROM ONLY ${name} AS entry`;
+  return `SELECT ${values.join(', ')} FROM ${relation} AS entry`;
 }
+
+/** All parts of its table. A table that is its own part can have heirs, which are other tables in the old database too. */
+const wholeTableOf = ({ old, name }: Part): string => (name === old.name ? `ONLY ${name}` : old.name);
 
 const rowsOf = (part: Part, rows: readonly SqlRow[]): readonly CurrentRow[] =>
   rows.map((row) => ({
@@ -72,13 +75,18 @@ export class CurrentRows {
     await this.#cluster.query('COMMIT');
   }
 
-  /** Deleted rows are missing. Only the rows of numbered parts have their `key`. */
+  /**
+   * Deleted rows are missing. A hidden number is searched in its part. A primary key is searched in the whole table, because
+   * its row can change the part, and the logs of the two parts can tell this in different rounds.
+   * @returns only the rows of numbered parts have their `key`
+   */
   async withKeys(part: Part, keys: readonly RowKey[]): Promise<readonly CurrentRow[]> {
     const numbered = this.#numbered.get(part);
     if (numbered === undefined) {
       const columns = part.old.finders.map((column) => ({ ...column, comparedAs: column.baseType }));
       const { text, parameters } = hasOneOf(columns, keys);
-      return rowsOf(part, await this.#cluster.rows(`${selectFrom(part)} WHERE ${text}`, parameters));
+      const select = `${selectFrom(part, wholeTableOf(part))} WHERE ${text}`;
+      return rowsOf(part, await this.#cluster.rows(select, parameters));
     }
     // This waits for DDL on the table, and fails if the snapshot is too old for it.
     if (!this.#used.has(part)) await this.#cluster.query(`SELECT FROM ONLY ${part.name} LIMIT 1`);
@@ -87,7 +95,9 @@ export class CurrentRows {
   }
 
   async *all(part: Part): AsyncGenerator<readonly CurrentRow[]> {
-    await this.#cluster.query(`DECLARE all_rows NO SCROLL CURSOR FOR ${selectFrom(part)}`);
+    await this.#cluster.query(
+      `DECLARE all_rows NO SCROLL CURSOR FOR ${selectFrom(part, `ONLY ${part.name}`)}`,
+    );
     for (let count = 1; ;) {
       const rows = rowsOf(part, await this.#cluster.query(`FETCH ${String(count)} FROM all_rows`));
       yield rows;

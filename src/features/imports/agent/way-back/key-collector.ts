@@ -40,6 +40,14 @@ function keysOf(changed: ChangedRows<LoggedPart>, isLate: boolean): readonly Log
   });
 }
 
+/** OIDs of the tables of which only some partitions have a primary key. A row that moves there has no single key. */
+function mixedTables(parts: readonly Part[]): ReadonlySet<number> {
+  const numbered = new Set(parts.filter(({ isNumbered }) => isNumbered).map(({ old }) => old.oid));
+  return new Set(
+    parts.flatMap(({ old, isNumbered }) => (!isNumbered && numbered.has(old.oid) ? old.oid : [])),
+  );
+}
+
 export interface Collecting {
   readonly parts: readonly Part[];
   /** @returns the parts with keys that another shard has logged before */
@@ -58,6 +66,7 @@ export class KeyCollector implements ChangeWriter<ChangedRows<LoggedPart>, unkno
   hasDefinitions = false;
   readonly #collecting: Collecting;
   readonly #trustsMoves: boolean;
+  readonly #mixed: ReadonlySet<number>;
   readonly #keys = new Map<string, LoggedKey>();
   #bytes = 0;
 
@@ -66,6 +75,7 @@ export class KeyCollector implements ChangeWriter<ChangedRows<LoggedPart>, unkno
     this.#collecting = collecting;
     this.stale = new Set(stale);
     this.#trustsMoves = trustsMoves;
+    this.#mixed = mixedTables(collecting.parts);
   }
 
   get isEmpty(): boolean {
@@ -83,6 +93,7 @@ export class KeyCollector implements ChangeWriter<ChangedRows<LoggedPart>, unkno
   async change(changes: readonly ChangedRows<LoggedPart>[]): Promise<void> {
     for (const changed of changes) {
       const { part } = changed.table;
+      if (this.#mixed.has(part.old.oid)) this.#doubt(part);
       if (!this.isLate && this.stale.has(part.old.oid)) continue;
       try {
         for (const key of keysOf(changed, this.isLate)) this.#add(key);

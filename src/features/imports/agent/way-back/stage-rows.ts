@@ -24,13 +24,13 @@ const mostBytes = 2 * 1024 * 1024;
 /** Planning takes long for many keys with several columns. */
 const keysAtOnce = { single: 1000, several: 200 } as const;
 
-/** Keys of one part whose rows fit into memory. */
+/** Keys whose rows fit into memory: hidden numbers of one part, or primary keys of one table with any of its parts. */
 function* piecesOf(keys: readonly ChangedKey[]): Generator<readonly [Part, readonly ChangedKey[]]> {
-  for (const [part, own] of groupBy(keys, (key) => key.part)) {
-    const most = part.key.length === 1 ? keysAtOnce.single : keysAtOnce.several;
+  for (const own of groupBy(keys, ({ part }) => (part.isNumbered ? part : part.old)).values()) {
     let [start, bytes] = [0, 0];
-    for (const [index, key] of own.entries()) {
-      bytes += key.bytes;
+    for (const [index, { part, bytes: size }] of own.entries()) {
+      const most = part.key.length === 1 ? keysAtOnce.single : keysAtOnce.several;
+      bytes += size;
       if (index + 1 < own.length && index + 1 - start < most && bytes < mostBytes) continue;
       yield [part, own.slice(start, index + 1)];
       [start, bytes] = [index + 1, 0];

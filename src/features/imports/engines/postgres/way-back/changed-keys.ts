@@ -49,11 +49,15 @@ export class ChangedKeys {
   readonly #source: SqlSession;
   readonly #carried: string;
   readonly #parts: ReadonlyMap<number, readonly Part[]>;
+  /** An array with the OIDs of the tables that have hidden numbers. */
+  readonly #numbered: string;
 
   constructor(source: SqlSession, name: string, parts: readonly Part[]) {
     this.#source = source;
     this.#carried = `${schemaOf(name)}.carried`;
     this.#parts = groupBy(parts, ({ old }) => old.oid);
+    const numbered = new Set(parts.filter(({ isNumbered }) => isNumbered).map(({ old }) => old.oid));
+    this.#numbered = `ARRAY[${[...numbered].join(', ')}]::oid[]`;
   }
 
   /** Begins with the keys that the last round has left. */
@@ -103,11 +107,15 @@ export class ChangedKeys {
     ]);
   }
 
-  /** In the order of the parts. */
+  /**
+   * A primary key names one row of its table, so it comes once, even if several parts have logged it. The order of the parts
+   * lets a query for many keys skip partitions.
+   */
   async *portions(): AsyncGenerator<readonly ChangedKey[]> {
     await this.#source.query(
       `DECLARE changed NO SCROLL CURSOR FOR
-         SELECT tab, part, to_json(key) AS key, bytes, is_late FROM ${keys} ORDER BY tab, part, id`,
+         SELECT tab, min(part) AS part, to_json(key) AS key, max(bytes) AS bytes, bool_or(is_late) AS is_late FROM ${keys} AS known
+          GROUP BY tab, CASE WHEN tab = ANY (${this.#numbered}) THEN known.part END, id, known.key ORDER BY tab, min(part), id`,
     );
     for (let count = keysAtOnce; count === keysAtOnce;) {
       const rows = await this.#source.query(`FETCH ${String(keysAtOnce)} FROM changed`);
