@@ -1,4 +1,5 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { CurrentRows } from '../../../src/features/imports/agent/way-back/current-rows.ts';
 import type { Read } from '../../../src/base/changes/pipeline/follow.ts';
 import { ShardChanges, type ShardWriter } from '../../../src/base/changes/shard-changes.ts';
 import type { TableName } from '../../../src/base/engines/mysql/user-tables.ts';
@@ -77,6 +78,15 @@ function writeBeforeRead(number: number, statements: readonly string[]): void {
   spy.mockImplementation(read);
 }
 
+function writeBeforeSnapshot(...statements: readonly string[]): void {
+  const spy = vi.spyOn(CurrentRows.prototype, 'begin');
+  spy.mockImplementationOnce(async function (this: CurrentRows) {
+    spy.mockRestore();
+    await pair.write(...statements);
+    await this.begin();
+  });
+}
+
 const moments = [
   { moment: 'before a round', read: 1 },
   { moment: 'between the first reads of two logs', read: 2 },
@@ -126,6 +136,39 @@ describe('the way back with a distributed table', { timeout: 120_000 }, () => {
           FROM generate_series(1, 41) id, generate_series(0, 3) part WHERE part < 2 OR id = 41`),
     );
     expect(await expectEqualAfterRounds()).toEqual([]);
+  });
+
+  it.each(['partitions = 8', 'distribute_by = id'])(
+    'keeps all rows if it gets %s just before a snapshot',
+    async (change) => {
+      await cutOver(...accounts, `CREATE TABLE keyless (id int, tenant int) ${byTenant}`, fill('keyless'));
+      const tables = ['account', 'keyless'];
+      await pair.write(...tables.map((table) => `UPDATE ${table} SET tenant = tenant + 1`));
+      writeBeforeSnapshot(...tables.map((table) => `ALTER TABLE ${table} SET (${change})`));
+      await expectEqualAfterRounds();
+    },
+  );
+
+  it('keeps all rows if a user gives it partitions just before a snapshot', async () => {
+    await cutOver(
+      'CREATE TABLE item (id int PRIMARY KEY, n int)',
+      'CREATE TABLE child (id int PRIMARY KEY, item int REFERENCES item ON DELETE CASCADE)',
+      fill('item'),
+      fill('child'),
+    );
+    await pair.write('ALTER TABLE child DROP CONSTRAINT child_item_fkey');
+    await expectEqualAfterRounds();
+    await pair.stop();
+    await pair.write('UPDATE item SET n = 0');
+    writeBeforeSnapshot(
+      'ALTER TABLE item RENAME TO former',
+      'CREATE TABLE item (id int PRIMARY KEY, n int) PARTITION BY RANGE (id)',
+      'CREATE TABLE low PARTITION OF item FOR VALUES FROM (0) TO (20)',
+      'CREATE TABLE high PARTITION OF item DEFAULT',
+      'INSERT INTO item SELECT * FROM former',
+      'DROP TABLE former',
+    );
+    await expectEqualAfterRounds();
   });
 
   it('keeps rows that move between partitions with and without a primary key', async () => {

@@ -128,6 +128,8 @@ export class OldDatabase implements ChangeTarget<ChangedRows<LoggedPart>, unknow
     for (const table of stale) await keys.forget(table, !staleLater.has(table));
     const { hasCarried, shrunk } = await stageRows(this.#staging, stale);
     await rows.end();
+    // If a table has got other partitions since the check before the snapshot, rows that were not found may still exist.
+    await this.#writing.beginning.requireSameTables(collector.hasDefinitions);
     this.#hasCarried = hasCarried;
     for (const [table, isNumbered] of shrunk) await net.deleteFormer(table, isNumbered);
     for (const table of this.#applying.tables.values())
