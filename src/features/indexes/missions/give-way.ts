@@ -26,8 +26,12 @@ const copyingJobs: ReadonlySet<string> = new Set([
   'split_shard',
 ]);
 
+/** A repartition locks only its tables: `table:[cluster,database,schema,name]`. */
+const isIn = (cluster: number, lock: string): boolean =>
+  lock === `cluster:${String(cluster)}` || lock.startsWith(`table:[${String(cluster)},`);
+
 export const copiesTablesOf = (cluster: number, { jobType, locks }: UnfinishedJob): boolean =>
-  copyingJobs.has(jobType) && locks.includes(`cluster:${String(cluster)}`);
+  copyingJobs.has(jobType) && locks.some((lock) => isIn(cluster, lock));
 
 /**
  * Runs `work` in the database of a table while no job copies tables of the cluster. If such a job comes, `work` is ended, and

@@ -4,7 +4,7 @@ import type { Json } from '../../../../base/core/json.ts';
 import { unseal } from '../../../../base/core/trust/seal.ts';
 import type { SqlAddress, SqlSession } from '../../../../base/engines/sql.ts';
 import { parseBody } from '../../../../agent/bodies.ts';
-import { CopyNotes } from '../../../../base/changes/copy-notes.ts';
+import { RepartitionNotes } from '../repartition/repartition-notes.ts';
 import { TableCopy } from '../repartition/table-copy.ts';
 import { withTextSession } from '../../../../base/engines/postgres/text-session.ts';
 import { defineOperation } from '../../../../agent/operations/operation.ts';
@@ -40,7 +40,7 @@ export const copyRowsOperation = defineOperation({
     until: Type.Union([Type.Record(Type.String(), Type.String()), Type.Null()]),
     /** Whether the source is closed for writes; then the number of rows must be equal. */
     isClosed: Type.Boolean(),
-    notes: Type.Union([CopyNotes, Type.Null()]),
+    notes: Type.Union([RepartitionNotes, Type.Null()]),
   }),
   subject: ({ to, tables }) => `rows of ${to.database} ${tables.map((one) => one.to.name).join(' ')}`,
   run(context, request): Promise<Json> {
@@ -49,7 +49,7 @@ export const copyRowsOperation = defineOperation({
       Accounts,
       JSON.parse(unseal(secret, 'operation-passwords', request.sealedAccounts)),
     );
-    const first = context.notes === null ? request.notes : parseBody(CopyNotes, context.notes);
+    const first = context.notes === null ? request.notes : parseBody(RepartitionNotes, context.notes);
     return persevering(context, first, (notes, keep, number) =>
       withTextSession(addressOf(request.from, accounts.from, number), signal, (source) =>
         withAll(writersAt(addressOf(request.to, accounts.to, number), signal), async (writers) => {

@@ -12,21 +12,21 @@ const againMs = 1000;
 const patienceMs = 900_000;
 
 /** @param number of the attempt, from 0 */
-type Attempt<T> = (
-  notes: CopyNotes | null,
-  keep: (notes: CopyNotes) => Promise<void>,
+type Attempt<T, Notes> = (
+  notes: Notes | null,
+  keep: (notes: Notes) => Promise<void>,
   number: number,
 ) => Promise<T>;
 
 /** Repeats a copy from its last notes while a server is away. */
-export async function persevering<T>(
+export async function persevering<T, Notes extends CopyNotes>(
   { signal, report, keep }: OperationContext,
-  first: CopyNotes | null,
-  attempt: Attempt<T>,
+  first: Notes | null,
+  attempt: Attempt<T, Notes>,
 ): Promise<T> {
   let notes = first;
   let patientUntil = performance.now() + patienceMs;
-  const note = async (now: CopyNotes): Promise<void> => {
+  const note = async (now: Notes): Promise<void> => {
     notes = now;
     patientUntil = performance.now() + patienceMs;
     await keep(now);

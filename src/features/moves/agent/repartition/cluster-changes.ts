@@ -55,8 +55,10 @@ export class ClusterChanges implements ChangeSource<ChangedRows<LoggedPart>, rea
       if (!position.contains(reached)) read = 'some';
       this.#position = { ...this.#position, [id]: reached.toString() };
     }
+    if (until === null) return read;
+    // A shard that was added or deleted meanwhile is in only one of the two.
     const isReached = ([id, gtids]: readonly [string, string]): boolean =>
-      GtidSet.parse(this.#position[id] ?? '').contains(GtidSet.parse(gtids));
-    return until !== null && Object.entries(until).every(isReached) ? 'last' : read;
+      GtidSet.parse(gtids).contains(GtidSet.parse(until[id] ?? ''));
+    return Object.entries(this.#position).every(isReached) ? 'last' : read;
   }
 }

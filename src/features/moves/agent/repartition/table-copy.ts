@@ -2,22 +2,28 @@ import { isDeepStrictEqual } from 'node:util';
 import type { LoggedStatement } from '../../../../base/core/binary-log/branch-steps.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { SourceChanged } from '../../../../base/engines/faults.ts';
-import {
-  readTableShape,
-  type TablePart,
-  type TableShape,
-} from '../../../../base/engines/postgres/table-shape.ts';
+import { quoteTable } from '../../../../base/engines/mysql/session/quote.ts';
+import type { TableName as TableInMysql } from '../../../../base/engines/mysql/user-tables.ts';
+import { readTableShape, type TableShape } from '../../../../base/engines/postgres/table-shape.ts';
 import type { SqlSession } from '../../../../base/engines/sql.ts';
 import { compareRows } from './compare-rows.ts';
 import { copiedTable, type CopiedTable } from '../../../../base/changes/postgres/copied-table.ts';
 import { ClusterChanges, type ClusterSource, type LoggedPart } from './cluster-changes.ts';
+import {
+  changedMeanwhile,
+  nameOf,
+  noNotes,
+  shardOf,
+  withParts,
+  withShards,
+  type RepartitionNotes,
+} from './repartition-notes.ts';
 import { RowReplacer } from './row-replacer.ts';
 import { rowWriters } from './row-writer.ts';
 import type { ChangedRows } from '../../../../base/changes/rows/change-queue.ts';
 import { replaces } from '../../../../base/changes/rows/definitions.ts';
 import { copyRows } from '../../../../base/changes/pipeline/copy.ts';
 import { Follower } from '../../../../base/changes/pipeline/follow.ts';
-import type { CopyNotes } from '../../../../base/changes/copy-notes.ts';
 import { SourcePart } from '../../../../base/changes/postgres/source-part.ts';
 import { SourceShards } from '../../../../base/changes/postgres/source-shards.ts';
 import { targetOf, TargetTable, type Targets } from './target-table.ts';
@@ -31,16 +37,14 @@ export interface TableCopyOptions extends Pick<ClusterSource, 'logAccount' | 'un
   readonly writers: readonly SqlSession[];
   readonly tables: readonly { readonly from: TableName; readonly to: TableName }[];
   /** Null: nothing was copied yet. */
-  readonly notes: CopyNotes | null;
-  readonly keep: (notes: CopyNotes) => Promise<void>;
+  readonly notes: RepartitionNotes | null;
+  readonly keep: (notes: RepartitionNotes) => Promise<void>;
   readonly report: (doing: string, rows: number, lagMs: number | null) => void;
 }
 
 const keepMs = 1000;
 /** In ms, between rounds while a prepared transaction waits for its decision. */
 const idleMs = 100;
-
-const nameOf = ({ database, table }: Pick<TablePart, 'database' | 'table'>): string => `${database}.${table}`;
 
 /**
  * Copies tables while they are in use. The sessions contain temporary definitions of the source tables, so an
@@ -54,7 +58,7 @@ export class TableCopy {
   readonly #targets: Targets;
   readonly #replacer: RowReplacer;
   readonly #follower: Follower<ChangedRows<LoggedPart>, unknown>;
-  #notes: CopyNotes;
+  #notes: RepartitionNotes;
 
   private constructor(
     options: TableCopyOptions,
@@ -62,7 +66,7 @@ export class TableCopy {
       tables,
       parts,
       notes,
-    }: { tables: readonly CopiedTable[]; parts: readonly SourcePart[]; notes: CopyNotes },
+    }: { tables: readonly CopiedTable[]; parts: readonly SourcePart[]; notes: RepartitionNotes },
   ) {
     this.#options = options;
     this.#tables = tables;
@@ -101,23 +105,23 @@ export class TableCopy {
       if (writer === undefined) throw new TypeError('nobody writes');
       tables.push(copiedTable(there, await require(writer, to)));
     }
-    const shards = new SourceShards(source);
-    const notes = notesOf(tables, options.notes ?? (await begin(shards, signal)));
+    const notes = withParts(
+      await withShards(options.notes ?? noNotes, new SourceShards(source), signal),
+      tables,
+    );
     // Stored before the first row is read.
     await options.keep(notes);
-    const [first = 0] = await shards.ids();
     const parts: SourcePart[] = [];
     for (const table of tables) {
       for (const part of table.from.parts) {
         const number = notes.parts.findIndex(({ name }) => name === nameOf(part));
-        const at = part.shard === 'all' ? first : part.shard;
-        parts.push(await SourcePart.open(source, table, { ...part, number, at }));
+        parts.push(await SourcePart.open(source, table, { ...part, number, at: shardOf(part, notes) }));
       }
     }
     return new TableCopy(options, { tables, parts, notes });
   }
 
-  get notes(): CopyNotes {
+  get notes(): RepartitionNotes {
     return this.#notes;
   }
 
@@ -144,8 +148,10 @@ export class TableCopy {
   }
 
   /** Applies the last changes, up to `until`. */
-  finish(): Promise<void> {
-    return this.#follower.toEnd(idleMs, this.#lag('copying the last changes'));
+  async finish(): Promise<void> {
+    await this.#follower.toEnd(idleMs, this.#lag('copying the last changes'));
+    // The catalog changes later than the shards, and sometimes without any statement in their logs.
+    await this.#checkDefinitions([]);
   }
 
   /**
@@ -198,14 +204,13 @@ export class TableCopy {
     // The binary log does not name the rows that have changed in this way.
     const replaced = this.#parts.find(({ followed }) => statements.some((one) => replaces(one, followed)));
     if (replaced !== undefined)
-      throw new KlusterError(
-        'copied_table_changed',
-        `${nameOf(replaced.followed)} was rewritten or truncated while the job was running`,
-      );
+      throw changedMeanwhile(`${nameOf(replaced.followed)} was rewritten or truncated`);
+    const renamed = this.#parts.find(({ followed }) => statements.some((one) => renames(one, followed)));
+    if (renamed !== undefined) throw changedMeanwhile(`${nameOf(renamed.followed)} was moved or renamed`);
     const now: CopiedTable[] = [];
     for (const { from, to } of this.#tables)
       now.push(copiedTable(await require(this.#options.source, from), to));
-    const { parts } = notesOf(now, this.#notes);
+    const { parts } = withParts(this.#notes, now);
     if (parts.length > this.#notes.parts.length) throw new SourceChanged('a partition was added');
     const overflows = new Map(
       now.flatMap(({ from }) => from.parts.map((part) => [nameOf(part), part.overflows])),
@@ -225,34 +230,9 @@ async function require(session: SqlSession, name: TableName): Promise<TableShape
   throw new KlusterError('copied_table_changed', `there is no table ${name.schema}.${name.name}`);
 }
 
-async function begin(shards: SourceShards, signal: AbortSignal): Promise<CopyNotes> {
-  return { ...(await shards.beginning(await shards.ids(), signal)), definitions: '', parts: [], rows: 0 };
-}
-
 /**
- * Adds new parts to the stored state.
- * @throws KlusterError copied_table_changed
+ * Whether a statement takes the name of a table, or gives this name to another one. Changes are found by this name and on one
+ * shard, so all are missed until the table is back. The catalog then shows no difference.
  */
-function notesOf(tables: readonly CopiedTable[], notes: CopyNotes): CopyNotes {
-  const definitions = JSON.stringify(
-    tables.map(({ from }) => ({
-      key: from.key,
-      columns: from.columns.map(({ name, type }) => [name, type]),
-    })),
-  );
-  const names = tables.flatMap(({ from }) => from.parts.map(nameOf));
-  const gone = notes.parts.find(({ name }) => !names.includes(name));
-  if (gone !== undefined)
-    throw new KlusterError(
-      'copied_table_changed',
-      `${gone.name} was dropped or detached while the job was running`,
-    );
-  if (notes.definitions !== '' && notes.definitions !== definitions)
-    throw new KlusterError(
-      'copied_table_changed',
-      'columns or keys of the tables have changed while the job was running',
-    );
-  const known = new Set(notes.parts.map(({ name }) => name));
-  const added = names.filter((name) => !known.has(name)).map((name) => ({ name, copied: null }));
-  return { ...notes, definitions, parts: [...notes.parts, ...added] };
-}
+const renames = ({ text }: LoggedStatement, table: TableInMysql): boolean =>
+  /(^|;)\s*RENAME |\bRENAME TO `/.test(text) && text.includes(quoteTable(table));

@@ -1,0 +1,157 @@
+import { Client } from 'pg';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
+import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts';
+import { TestInstallation } from '../../support/installation.ts';
+import { scratchDirectory } from '../../support/scratch.ts';
+
+const network = '127.0.185';
+const jobMs = 240_000;
+
+let installation: TestInstallation;
+let probe: CatalogProbe;
+let client: Client;
+let cluster = 0;
+let [first, second] = ['', ''];
+
+beforeAll(async () => {
+  installation = await TestInstallation.start(await scratchDirectory(), { network, machines: 2 });
+  probe = await CatalogProbe.open(installation.home);
+  const paras = { ha_mode: 'no_rep', shards: '2', nodes: '1', comps: '1', dbcfg: '1', max_connections: '60' };
+  cluster = Number((await installation.done('create_cluster', paras)).attachment?.['cluster_id']);
+  [first = '', second = ''] = await shardIds();
+  client = await connect();
+  // A move to a shard waits for open transactions in the schema of its table.
+  await run('CREATE SCHEMA gate');
+}, jobMs);
+afterAll(async () => {
+  await client?.end();
+  await probe?.close();
+  await installation?.close();
+});
+
+const shardIds = async (): Promise<readonly string[]> =>
+  (await probe.cluster(cluster)).shards.map(({ id }) => String(id));
+
+async function connect(): Promise<Client> {
+  const [comp] = (await probe.cluster(cluster)).comps;
+  const { hostaddr: host, port } = comp ?? expect.fail('there is no compute node');
+  const account = await probe.account(cluster, 'application');
+  const opened = new Client({ host, port, ...account, database: 'postgres' });
+  opened.on('error', () => undefined);
+  await opened.connect();
+  return opened;
+}
+
+async function run(...statements: readonly string[]): Promise<void> {
+  for (const statement of statements) await client.query(statement);
+}
+
+const rowsOf = async (table: string): Promise<unknown> =>
+  (await client.query(`SELECT * FROM ${table} ORDER BY id`)).rows;
+
+const noted = (job: number, text: string): Promise<void> =>
+  eventually(async () => expect((await installation.client.job(job)).notes.join()).toContain(text), 60_000);
+
+/**
+ * Copies the new table `name`, whose only partition is `name_1`, to `name_new`. `disturb` runs after the comparison and before
+ * the old tables are closed: an open transaction on a second table holds the job there.
+ */
+async function repartition(name: string, disturb: (job: number) => Promise<void>): Promise<JobJson> {
+  await run(
+    `CREATE TABLE ${name} (id int PRIMARY KEY, n int) PARTITION BY RANGE (id)`,
+    `CREATE TABLE ${name}_1 PARTITION OF ${name} FOR VALUES FROM (0) TO (100) WITH (shard = ${second})`,
+    `INSERT INTO ${name} SELECT i, 0 FROM generate_series(1, 20) AS i`,
+    `CREATE TABLE ${name}_new (id int PRIMARY KEY, n int) WITH (shard = ${first})`,
+    `CREATE TABLE gate.${name} (id int PRIMARY KEY) WITH (shard = ${first})`,
+    `CREATE TABLE gate.${name}_new (id int PRIMARY KEY) WITH (shard = ${first})`,
+  );
+  const holder = await connect();
+  let job: number;
+  try {
+    await holder.query(`BEGIN; INSERT INTO gate.${name} VALUES (1)`);
+    job = await installation.submit('repartition_tables', {
+      src_cluster_id: cluster,
+      dst_cluster_id: cluster,
+      repartition_tables: ['public', 'gate']
+        .map((schema) => `postgres.${schema}.${name}=>postgres.${schema}.${name}_new`)
+        .join(','),
+    });
+    await noted(job, 'the old tables are still in use');
+    await disturb(job);
+  } finally {
+    await holder.end();
+  }
+  return installation.ended(job, 120_000);
+}
+
+const move = (table: string): Promise<JobJson> =>
+  installation.done('expand_cluster', {
+    cluster_id: cluster,
+    src_shard_id: second,
+    dst_shard_id: first,
+    table_list: `postgres.public.${table}`,
+  });
+
+/** The job has failed, and the application can go on with the old table. */
+async function expectUndone({ error }: JobJson, name: string, message: string): Promise<void> {
+  expect(error).toMatchObject({ message: expect.stringContaining(message) as string });
+  expect(await rowsOf(`${name}_new`)).toEqual([]);
+  await run(`INSERT INTO ${name} VALUES (99, 0)`);
+}
+
+async function expectCopied({ error }: JobJson, name: string): Promise<void> {
+  expect(error).toBeNull();
+  expect(await rowsOf(`${name}_new`)).toEqual(await rowsOf(name));
+}
+
+describe('a repartition', { timeout: jobMs }, () => {
+  it('fails if a partition has moved', async () => {
+    const job = await repartition('moved', async () => {
+      await move('moved_1');
+      await run('UPDATE moved SET n = 1');
+    });
+    await expectUndone(job, 'moved', 'moved_1 was moved');
+  });
+
+  it('fails if a partition has moved away and back', async () => {
+    const job = await repartition('returned', async () => {
+      const { job_id: away } = await move('returned_1');
+      await run('UPDATE returned SET n = 1');
+      await installation.done('move_back', { cluster_id: cluster, move_id: away });
+    });
+    await expectUndone(job, 'returned', 'returned_1 was moved');
+  });
+
+  it('fails if a partition had another name for a while', async () => {
+    const job = await repartition('renamed', () =>
+      run(
+        'ALTER TABLE renamed_1 RENAME TO aside',
+        'UPDATE renamed SET n = 1',
+        'ALTER TABLE aside RENAME TO renamed_1',
+      ),
+    );
+    await expectUndone(job, 'renamed', 'renamed_1 was moved or renamed');
+  });
+
+  it('fails if a partition was truncated', async () => {
+    const job = await repartition('emptied', () =>
+      run('TRUNCATE emptied_1', 'INSERT INTO emptied SELECT i, 1 FROM generate_series(1, 20) AS i'),
+    );
+    await expectUndone(job, 'emptied', 'truncated');
+  });
+
+  it('lets work on indexes wait', async () => {
+    await run('CREATE TABLE coded (id int PRIMARY KEY, code text)', 'CREATE INDEX ON coded (md5(code))');
+    let check = 0;
+    const job = await repartition('indexed', async (copying) => {
+      check = await installation.submit('check_indexes', {
+        cluster_id: cluster,
+        table_list: 'postgres.public.coded',
+      });
+      await noted(check, `waits for the end of job ${String(copying)}`);
+    });
+    await expectCopied(job, 'indexed');
+    expect((await installation.ended(check)).error).toBeNull();
+  });
+});
