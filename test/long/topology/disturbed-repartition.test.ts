@@ -141,6 +141,21 @@ describe('a repartition', { timeout: jobMs }, () => {
     await expectUndone(job, 'emptied', 'truncated');
   });
 
+  it('copies partitions that come after the comparison', async () => {
+    await run(
+      `CREATE TABLE grown_2 (id int PRIMARY KEY, n int) WITH (shard = ${second})`,
+      'INSERT INTO grown_2 SELECT i, 2 FROM generate_series(100, 120) AS i',
+    );
+    const job = await repartition('grown', () =>
+      run(
+        'ALTER TABLE grown ATTACH PARTITION grown_2 FOR VALUES FROM (100) TO (200)',
+        'CREATE TABLE grown_3 PARTITION OF grown FOR VALUES FROM (200) TO (300)',
+        'UPDATE grown SET id = id + 200 WHERE id < 5',
+      ),
+    );
+    await expectCopied(job, 'grown');
+  });
+
   it('lets work on indexes wait', async () => {
     await run('CREATE TABLE coded (id int PRIMARY KEY, code text)', 'CREATE INDEX ON coded (md5(code))');
     let check = 0;
@@ -153,5 +168,17 @@ describe('a repartition', { timeout: jobMs }, () => {
     });
     await expectCopied(job, 'indexed');
     expect((await installation.ended(check)).error).toBeNull();
+  });
+
+  it('goes on when the cluster gets a shard', async () => {
+    const job = await repartition('widened', async () => {
+      await installation.done('add_shards', { cluster_id: cluster, shards: '1', nodes: '1' });
+      const [, , third = ''] = await shardIds();
+      await run(
+        `CREATE TABLE widened_2 PARTITION OF widened FOR VALUES FROM (100) TO (200) WITH (shard = ${third})`,
+        'INSERT INTO widened VALUES (100, 1)',
+      );
+    });
+    await expectCopied(job, 'widened');
   });
 });

@@ -10,8 +10,10 @@ const NotedPart = Type.Object({
   ...CopyNotes.properties.parts.items.properties,
   /** The shard whose binary log has the changes of the copied rows. */
   shard: Type.Optional(Type.Integer()),
+  /** The copy skips rows that a unique key refuses, so only the comparison shows that a part is complete. */
+  isCompared: Type.Optional(Type.Boolean()),
 });
-type NotedPart = Static<typeof NotedPart>;
+export type NotedPart = Static<typeof NotedPart>;
 
 export const RepartitionNotes = Type.Object({ ...CopyNotes.properties, parts: Type.Array(NotedPart) });
 export type RepartitionNotes = Static<typeof RepartitionNotes>;
@@ -69,6 +71,6 @@ export function withParts(notes: RepartitionNotes, tables: readonly CopiedTable[
   if (notes.definitions !== '' && notes.definitions !== definitions)
     throw changedMeanwhile('columns or keys of the tables have changed');
   for (const { name } of known) present.delete(name);
-  const added = [...present].map(([name, shard]) => ({ name, shard, copied: null }));
+  const added = [...present].map(([name, shard]) => ({ name, shard, copied: null, isCompared: false }));
   return { ...notes, definitions, parts: [...known, ...added] };
 }

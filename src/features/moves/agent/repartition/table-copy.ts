@@ -16,6 +16,7 @@ import {
   shardOf,
   withParts,
   withShards,
+  type NotedPart,
   type RepartitionNotes,
 } from './repartition-notes.ts';
 import { RowReplacer } from './row-replacer.ts';
@@ -127,28 +128,17 @@ export class TableCopy {
 
   /** Copies all existing rows, then applies changes until few remain, then compares all rows. */
   async copy(): Promise<void> {
-    for (const part of this.#parts) await this.#copyPart(part);
-    await this.#keep();
-    await this.#follower.catchUp(this.#lag('following changes'));
-    let compared = 0;
-    for (const part of this.#parts)
-      await compareRows({
-        part,
-        target: targetOf(this.#targets, part.table),
-        follow: async () => {
-          await this.#follower.round();
-          return (key) => this.#replacer.hasReplaced(part, key);
-        },
-        compared: (rows) => {
-          compared += rows;
-          this.#options.report('comparing', compared, null);
-        },
-      });
+    await this.#complete(this.#parts);
     await this.#follower.catchUp(this.#lag('copying the last changes'));
   }
 
-  /** Applies the last changes, up to `until`. */
+  /** Copies and compares the partitions that were added since `copy`, and applies the last changes, up to `until`. */
   async finish(): Promise<void> {
+    const late = this.#parts.filter((part) => {
+      const { copied, isCompared = copied === 'all' } = this.#noted(part);
+      return !isCompared;
+    });
+    if (late.length > 0) await this.#complete(late);
     await this.#follower.toEnd(idleMs, this.#lag('copying the last changes'));
     // The catalog changes later than the shards, and sometimes without any statement in their logs.
     await this.#checkDefinitions([]);
@@ -174,10 +164,39 @@ export class TableCopy {
     }
   }
 
+  async #complete(parts: readonly SourcePart[]): Promise<void> {
+    for (const part of parts) await this.#copyPart(part);
+    await this.#keep();
+    await this.#follower.catchUp(this.#lag('following changes'));
+    let compared = 0;
+    for (const part of parts) {
+      await compareRows({
+        part,
+        target: targetOf(this.#targets, part.table),
+        follow: async () => {
+          await this.#follower.round();
+          return (key) => this.#replacer.hasReplaced(part, key);
+        },
+        compared: (rows) => {
+          compared += rows;
+          this.#options.report('comparing', compared, null);
+        },
+      });
+      this.#noted(part).isCompared = true;
+    }
+  }
+
+  #noted({ followed }: SourcePart): NotedPart {
+    const noted = this.#notes.parts.find(({ name }) => name === nameOf(followed));
+    if (noted === undefined) throw new TypeError('a part has no notes');
+    return noted;
+  }
+
   async #copyPart(part: SourcePart): Promise<void> {
     const { database, table } = part.followed;
-    const noted = this.#notes.parts.find(({ name }) => name === nameOf({ database, table }));
-    if (noted === undefined || noted.copied === 'all') return;
+    const noted = this.#noted(part);
+    if (noted.copied === 'all') return;
+    noted.isCompared = false;
     let keepAt = performance.now() + keepMs;
     const targets = this.#writers.map((tables) => targetOf(tables, part.table));
     await copyRows({
