@@ -162,6 +162,9 @@ describe('tables that are copied during their use', { timeout: jobMs }, () => {
         (name) => `CREATE TABLE ${name} (tags int[], at inet, n int, PRIMARY KEY (tags, at))`,
       ),
       `INSERT INTO tagged SELECT ARRAY[i], '::1', 0 FROM generate_series(0, 9) AS i`,
+      `CREATE TABLE member (id int PRIMARY KEY, tenant int) WITH (distribute_by = tenant, partitions = 2)`,
+      `INSERT INTO member SELECT i, i % 16 FROM generate_series(0, 1999) AS i`,
+      `CREATE TABLE member_new (id int PRIMARY KEY, tenant int)`,
     ]);
     const writers = [
       write(0, async (client, n) => {
@@ -172,6 +175,10 @@ describe('tables that are copied during their use', { timeout: jobMs }, () => {
         else await client.query('COMMIT');
       }),
       write(0, (client, n) => client.query('UPDATE tagged SET n = n + 1 WHERE tags = $1', [[n % 10]])),
+      // These rows keep their keys, and go to partitions on the other shard.
+      write(1, (client, n) =>
+        client.query('UPDATE member SET tenant = tenant + 1 WHERE id = $1', [n % 2000]),
+      ),
       write(1, (client, n) => client.query('INSERT INTO account VALUES ($1, 0)', [1000 + n])),
       write(1, async (client, n) => {
         const keys = '"Shop$1"."My ""Keys"""';
@@ -206,6 +213,7 @@ describe('tables that are copied during their use', { timeout: jobMs }, () => {
         'postgres_$$_Shop$1.My "Keys"=>postgres_$$_Shop$1.Keys$New',
         'postgres_$$_public.loose=>postgres_$$_public.loose_new',
         'postgres_$$_public.tagged=>postgres_$$_public.tagged_new',
+        'postgres_$$_public.member=>postgres_$$_public.member_new',
       ]),
     );
     expect(job.error).toBeNull();
@@ -221,6 +229,7 @@ describe('tables that are copied during their use', { timeout: jobMs }, () => {
       ['"Shop$1"."My ""Keys"""', '"Shop$1"."Keys$New"'],
       ['loose', 'loose_new'],
       ['tagged', 'tagged_new'],
+      ['member', 'member_new'],
     ] as const;
     for (const [from, to] of pairs) expect(await digest(0, to)).toEqual(await digest(0, from));
     await on({ cluster: 0 }, async (client) => {

@@ -19,6 +19,7 @@ import {
   type NotedPart,
   type RepartitionNotes,
 } from './repartition-notes.ts';
+import { RowPlaces } from './row-places.ts';
 import { RowReplacer } from './row-replacer.ts';
 import { rowWriters } from './row-writer.ts';
 import type { ChangedRows } from '../../../../base/changes/rows/change-queue.ts';
@@ -66,8 +67,14 @@ export class TableCopy {
     {
       tables,
       parts,
+      places,
       notes,
-    }: { tables: readonly CopiedTable[]; parts: readonly SourcePart[]; notes: RepartitionNotes },
+    }: {
+      tables: readonly CopiedTable[];
+      parts: readonly SourcePart[];
+      places: RowPlaces;
+      notes: RepartitionNotes;
+    },
   ) {
     this.#options = options;
     this.#tables = tables;
@@ -86,7 +93,7 @@ export class TableCopy {
       until,
       signal,
     });
-    this.#replacer = new RowReplacer(this.#writers, async (statements) => {
+    this.#replacer = new RowReplacer(this.#writers, places, async (statements) => {
       if (statements.length > 0) await this.#checkDefinitions(statements);
       this.#notes = { ...this.#notes, applied: changes.position };
       await this.#keep();
@@ -119,7 +126,7 @@ export class TableCopy {
         parts.push(await SourcePart.open(source, table, { ...part, number, at: shardOf(part, notes) }));
       }
     }
-    return new TableCopy(options, { tables, parts, notes });
+    return new TableCopy(options, { tables, parts, places: await RowPlaces.open(source, parts), notes });
   }
 
   get notes(): RepartitionNotes {
