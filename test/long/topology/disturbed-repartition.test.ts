@@ -134,11 +134,11 @@ describe('a repartition', { timeout: jobMs }, () => {
     await expectUndone(job, 'renamed', 'renamed_1 was moved or renamed');
   });
 
-  it('fails if a partition was truncated', async () => {
+  it('follows a truncation of a partition', async () => {
     const job = await repartition('emptied', () =>
       run('TRUNCATE emptied_1', 'INSERT INTO emptied SELECT i, 1 FROM generate_series(1, 20) AS i'),
     );
-    await expectUndone(job, 'emptied', 'truncated');
+    await expectCopied(job, 'emptied');
   });
 
   it('copies partitions that come after the comparison', async () => {
