@@ -83,6 +83,23 @@ test('a move fails if its table has got a key since the copy was defined', async
   });
 });
 
+test('a move does not wait for a transaction on other tables of its new shard', async () => {
+  const [from = 0, to = 0] = (await probe.cluster(id)).shards.map((shard) => shard.id);
+  await onCompute(async (session) => {
+    await session.query(`CREATE TABLE leaving (id int PRIMARY KEY) WITH (shard = ${String(from)})`);
+    await session.query(`CREATE TABLE written (id int PRIMARY KEY) WITH (shard = ${String(to)})`);
+    for (const statement of ['BEGIN', 'INSERT INTO written VALUES (1)']) await session.query(statement);
+    const paras = {
+      cluster_id: id,
+      src_shard_id: from,
+      dst_shard_id: to,
+      table_list: 'postgres.public.leaving',
+    };
+    expect(await installation.run('expand_cluster', paras)).toMatchObject({ status: 'done' });
+    await session.query('COMMIT');
+  });
+});
+
 test.for([
   [
     'spread',

@@ -111,6 +111,11 @@ const reference = new RegExp(` REFERENCES ((?:${name}\\.)?${name}) `);
 
 /** Creates a database with the same settings on another server, without tables. Can be repeated. */
 export async function copyDatabase(session: SqlSession, there: SqlSession, database: string): Promise<void> {
+  // Even for an existing database, CREATE waits for all transactions that write in it, and holds up new ones.
+  const known = await there.rows('SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = ?', [
+    database,
+  ]);
+  if (known.length > 0) return;
   const [home] = await session.query(`SHOW CREATE DATABASE IF NOT EXISTS ${quoteIdentifier(database)}`);
   if (home === undefined) throw new TypeError('SHOW CREATE gave no row');
   await there.query(textOf(home, 'Create Database'));
