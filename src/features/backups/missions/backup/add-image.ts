@@ -32,5 +32,9 @@ export async function addImages(
     const others = newest.images.filter(({ shardId }) => stored.every((one) => one.shardId !== shardId));
     await backups.insert(sql, { ...newest, job: jobId, takenAt, images: [...others, ...stored] });
   }, signal);
-  await describeBackups(context, await database.read((sql) => backups.list(sql, cluster.clusterId), signal));
+  const all = await database.read((sql) => backups.list(sql, cluster.clusterId), signal);
+  await describeBackups(
+    context,
+    all.filter(({ storage }) => storage === cluster.storage),
+  );
 }

@@ -58,10 +58,10 @@ export function recordBackup(cluster: number, prepared: BackupPrepared): Step<Se
         trial: null,
       };
       const begin = beginOf(prepared.retention ?? defaultRetention, new Date());
-      const removed = known.filter(
-        (one) => one.storage === backup.storage && hasOutdatedImage(one.images, stored, begin),
-      );
-      const others = known.filter((one) => one.job !== jobId && !removed.includes(one));
+      // Other storages keep their descriptions. One of them may be lost, which is a reason to back up to this one.
+      const beside = known.filter((one) => one.storage === backup.storage);
+      const removed = beside.filter((one) => hasOutdatedImage(one.images, stored, begin));
+      const others = beside.filter((one) => one.job !== jobId && !removed.includes(one));
       await describeBackups(context, [backup, ...others]);
       await catalog.database.write(async (sql) => {
         await catalog.backups.insert(sql, backup);
