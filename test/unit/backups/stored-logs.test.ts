@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { GtidSet } from '../../../src/base/core/gtid-set.ts';
-import { requireStored } from '../../../src/features/backups/manager/metadata/find-cut.ts';
+import { requireStored } from '../../../src/features/backups/manager/metadata/plan-logs.ts';
 
 const place = { folder: 'shop/shard_1' };
 const missing = GtidSet.parse('3e11fa47-71ca-11e1-9e33-c80aa9429562:5-7');

@@ -10,7 +10,6 @@ import {
   type ShardTail,
   withForgotten,
 } from '../../core/consistent-cut.ts';
-import type { BackupPlace } from '../../core/operations.ts';
 import { restoreTimeText } from '../../../../base/core/backups/restore-time.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { GtidSet } from '../../../../base/core/gtid-set.ts';
@@ -18,8 +17,9 @@ import type { SqlSession } from '../../../../base/engines/sql.ts';
 import { ImageStore } from '../../vault/image/image-store.ts';
 import { LogStore } from '../../vault/logs/log-store.ts';
 import { readTail, type Tail } from '../../vault/logs/read-tail.ts';
-import { planReplay, requireReachable, type ReplayPlan } from '../../vault/logs/replay-plan.ts';
+import { planReplay } from '../../vault/logs/replay-plan.ts';
 import type { Cut, CutShard } from '../../missions/restore/past-of-cluster.ts';
+import { planLogs, type PlannedLogs } from './plan-logs.ts';
 
 /** In µs; the part of the logs that is compared. */
 const tailUs = 60_000_000;
@@ -37,15 +37,7 @@ export interface CutWish {
   readonly withPlace: PastServer['withPlace'];
 }
 
-interface PlannedShard extends CutShard {
-  /** Version of the server that made the image. */
-  readonly version: string;
-  readonly plan: ReplayPlan;
-  /** Time of its image in µs since 1970. */
-  readonly imageAt: number;
-  /** The latest commit that is restored. */
-  readonly reaches: number;
-}
+type PlannedShard = CutShard & PlannedLogs;
 
 export interface PlannedCut {
   readonly wish: CutWish;
@@ -57,7 +49,7 @@ export interface PlannedCut {
 /** @throws KlusterError restore_time_unreachable, backup_damaged */
 export async function planCut(wish: CutWish, signal: AbortSignal): Promise<PlannedCut> {
   const shards: PlannedShard[] = [];
-  for (const shard of wish.shards) shards.push(await planShard(shard, wish, signal));
+  for (const shard of wish.shards) shards.push({ ...shard, ...(await planLogs(shard, wish, signal)) });
   return { wish, shards, from: Math.max(tailUs, ...shards.map(({ reaches }) => reaches)) - tailUs };
 }
 
@@ -131,51 +123,6 @@ async function requireCertain(
   throw new KlusterError(
     'restore_time_unreachable',
     `the binary logs before ${restoreTimeText(until)} have compressed transactions (binlog_transaction_compression), and it is unknown whether a transaction over several shards is complete in them: choose another time, such as a second earlier`,
-  );
-}
-
-/** @throws KlusterError restore_time_unreachable when the logs do not reach the restored time */
-async function planShard(
-  shard: CutShard,
-  { until, withPlace }: CutWish,
-  signal: AbortSignal,
-): Promise<PlannedShard> {
-  return withPlace(shard.place, async (place) => {
-    const { version, gtids, takenAt } = await new ImageStore(place).manifest(shard.image, signal);
-    const history = await new LogStore(place).history(signal);
-    const from = GtidSet.parse(gtids);
-    const plan = planReplay(history, { from, until });
-    requireReachable(plan, until, place);
-    const imageAt = Date.parse(takenAt) * 1000;
-    if (shard.executed !== undefined) {
-      const restored = plan.steps.reduce((sum, step) => sum.union(step.gtids), from);
-      const missing = GtidSet.parse(shard.executed).subtract(restored);
-      requireStored({ missing, reaches: Math.max(imageAt, plan.reaches), until }, place);
-    }
-    return { ...shard, version, plan, imageAt, reaches: Math.max(imageAt, Math.min(until, plan.reaches)) };
-  });
-}
-
-interface StoredPart {
-  /** Transactions of the shard that are not stored. */
-  readonly missing: GtidSet;
-  /** The latest stored commit. */
-  readonly reaches: number;
-  readonly until: number;
-}
-
-/**
- * Without this check, a restore while the logs cannot be stored would end too early without an error.
- * @throws KlusterError restore_time_unreachable
- */
-export function requireStored(
-  { missing, reaches, until }: StoredPart,
-  { folder }: Pick<Static<typeof BackupPlace>, 'folder'>,
-): void {
-  if (missing.isEmpty || reaches >= until) return;
-  throw new KlusterError(
-    'restore_time_unreachable',
-    `the binary logs in ${folder} are stored until ${restoreTimeText(reaches)}, and ${String(missing.size)} later transactions are not: choose a time that is not later, or see in kluster doctor why they cannot be stored`,
   );
 }
 

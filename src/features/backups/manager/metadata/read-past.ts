@@ -4,13 +4,13 @@ import { decidedToCommit } from '../../../../control/catalog/logs/commit-log.ts'
 import { metadataDatabaseName } from '../../../../control/catalog/database/database.ts';
 import { furthest, readDefinitions, readSequences } from '../../../../control/catalog/logs/definitions.ts';
 import { withPastServer, type PastServer } from '../../agent/operations/past-server.ts';
-import { BackupPlace } from '../../core/operations.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { parseBranchName } from '../../../../base/core/global-transaction.ts';
 import { clusterId } from '../../../../base/core/ids.ts';
 import { quoteIdentifier } from '../../../../base/engines/mysql/session/quote.ts';
 import { decidedThen, findCut, planCut } from './find-cut.ts';
-import { CutShard } from '../../missions/restore/past-of-cluster.ts';
+import { planLogs } from './plan-logs.ts';
+import { CutShard, RestoredLogs } from '../../missions/restore/past-of-cluster.ts';
 import {
   imagesInUse,
   readPastDrops,
@@ -47,8 +47,7 @@ export const readPast = defineOperation({
   request: Type.Object({
     /** The metadata server whose machine and accounts are used. */
     instanceId: Type.String(),
-    place: BackupPlace,
-    image: Type.String(),
+    ...RestoredLogs.properties,
     /** In µs since 1970. */
     until: Type.Integer(),
     cluster: Type.Object({ id: Type.Integer(), name: Type.String() }),
@@ -64,6 +63,7 @@ export const readPast = defineOperation({
     const { until, cluster, branches, shards } = request;
     return withPastServer(context, request, async (server) => {
       const { session, withPlace } = server;
+      const metadata = await planLogs(request, { until, withPlace }, signal);
       await session.query(`USE ${quoteIdentifier(metadataDatabaseName)}`);
       const named = branches.flatMap((name) => {
         const transaction = parseBranchName(name);
@@ -90,6 +90,7 @@ export const readPast = defineOperation({
         moves,
         drops,
         wasStandby,
+        doubts: [metadata, ...planned.shards].flatMap(({ doubt }) => doubt ?? []),
       };
     });
   },

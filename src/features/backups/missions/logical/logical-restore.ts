@@ -32,7 +32,6 @@ import {
   type Moment,
   type RestoredItem,
 } from './prepared.ts';
-import { primaryTimeNote, primaryTimeOf } from '../restore/primary-time.ts';
 import { stalledMs } from '../../../../base/core/progress.ts';
 
 /** Output of the step that restores the temporary cluster; null in jobs of earlier versions. */
@@ -178,10 +177,7 @@ function momentSteps(
         dst_cluster_id: String(past(context)),
         restore_time: time,
       }),
-      notes: (job) => {
-        const primaryTime = primaryTimeOf(job);
-        return primaryTime === undefined ? [] : [primaryTimeNote(time, primaryTime)];
-      },
+      notes: ({ notes }) => notes,
       result: (job) => {
         const used = outputOf(job, restoring.cut, UsedShards)?.used;
         return used === undefined ? null : { used };

@@ -72,8 +72,9 @@ export function awaitArchive(prepared: RestorePrepared): Step<Services> {
         (sql) => services.catalog.shards.list(sql, clusterId(source.id)),
         signal,
       );
-      const isNeeded = ({ shard, folder }: Archive): boolean =>
-        shard === null ? folder === metadata.folder : shards.some(({ id }) => id === shard);
+      const isNeeded = ({ shard, folder, storage }: Archive): boolean =>
+        storage.name === prepared.storage &&
+        (shard === null ? folder === metadata.folder : shards.some(({ id }) => id === shard));
       const outcomes = await Promise.all(
         archives.filter(isNeeded).map((one) => awaitOne(context, one, until)),
       );

@@ -2,6 +2,7 @@ import type { Static } from 'typebox';
 import Value from 'typebox/value';
 import { adoptDefinitions } from '../../catalog/adopt-definitions.ts';
 import { runOperation } from '../../../../base/client/agent-operation.ts';
+import type { BackupImage } from '../../../../base/core/backups/description.ts';
 import { restoreTimeText } from '../../../../base/core/backups/restore-time.ts';
 import { clusterId, shardId } from '../../../../base/core/ids.ts';
 import { endBranch } from '../../../../base/engines/mysql/replication/xa.ts';
@@ -26,36 +27,53 @@ const adoptDeadlineMs = 600_000;
 
 const operationKey = ({ jobId }: Context, purpose: string): string => `restore-${String(jobId)}-${purpose}`;
 
+/** `RestoredLogs` for the operation `read-past`. */
+async function logsOf(
+  context: Context,
+  prepared: RestorePrepared,
+  { shardId: shard, folder, image }: BackupImage,
+): Promise<JsonObject> {
+  const { storage, next } = prepared;
+  const { operations: host } = context.services.metadata;
+  const { behind = [] } = context.outputOf(stepPaths.archive, Awaited) ?? {};
+  const executed = behind.find((one) => one.folder === folder)?.executed;
+  const logs = {
+    place: await sealedPlace(context, host, { storage, folder, keyOf: keyOf(prepared) }),
+    image,
+    ...(executed !== undefined && { executed }),
+  };
+  const later = next?.images.find((one) => one.shardId === shard);
+  if (next === undefined || later === undefined) return logs;
+  const order = {
+    storage: next.storage,
+    folder: later.folder,
+    keyOf: keyOf({ ...prepared, isEncrypted: next.isEncrypted }),
+  };
+  return { ...logs, next: { place: await sealedPlace(context, host, order), image: later.image } };
+}
+
 /** Reads the metadata of the restored time. The first call restores them; later calls reuse its result. */
 async function pastOf(
   context: Context,
   prepared: RestorePrepared,
   branches: readonly string[] = [],
 ): Promise<Static<typeof pastOfCluster>> {
-  const { source, storage, until, metadata, importedId = source.id } = prepared;
+  const { source, until, metadata, importedId = source.id } = prepared;
   const { services, signal } = context;
   const { operations: host } = services.metadata;
   const instanceId = await services.metadata.workshop();
-  const placeOf = (folder: string): Promise<JsonObject> =>
-    sealedPlace(context, host, { storage, folder, keyOf: keyOf(prepared) });
   const isFirst = branches.length === 0;
-  const { behind = [], complete = [] } = context.outputOf(stepPaths.archive, Awaited) ?? {};
+  const { complete = [] } = context.outputOf(stepPaths.archive, Awaited) ?? {};
   const places = await Promise.all(
-    (isFirst ? candidatesOf(prepared) : []).map(async ({ shardId: shard, folder, image }) => {
-      const executed = behind.find((one) => one.folder === folder)?.executed;
-      return {
-        shard,
-        place: await placeOf(folder),
-        image,
-        isComplete: complete.includes(folder),
-        ...(executed !== undefined && { executed }),
-      };
-    }),
+    (isFirst ? candidatesOf(prepared) : []).map(async (image) => ({
+      shard: image.shardId,
+      ...(await logsOf(context, prepared, image)),
+      isComplete: complete.includes(image.folder),
+    })),
   );
   const request = {
     instanceId,
-    place: await placeOf(metadata.folder),
-    image: metadata.image,
+    ...(await logsOf(context, prepared, metadata)),
     until,
     cluster: { id: importedId, name: source.name },
     branches: [...branches],
@@ -88,10 +106,12 @@ export function cutStep(prepared: RestorePrepared): Step<Services> {
         moves = [],
         drops = [],
         wasStandby = false,
+        doubts = [],
       } = await pastOf(context, prepared);
       const placement = place(prepared, used);
       await requireVersions(context, placement, { images: versions, logs: logVersions });
       await requireRoomForImages(context, prepared.target.id, placement);
+      for (const doubt of doubts) await context.note(doubt);
       for (const { shard, at } of cut.ends) {
         const name = placement.shards.find(({ image }) => image.shardId === shard)?.image.name ?? '';
         await context.note(

@@ -130,7 +130,7 @@ function rulesOf({ catalog }: Services, paras: ClusterRestoreParas): ShapeRules 
 
 async function prepareRestore(context: Context, paras: ClusterRestoreParas): Promise<RestorePrepared> {
   const { services, signal } = context;
-  const { until, backup, oldest } = await backupFor(services, paras);
+  const { until, backup, oldest, next } = await backupFor(services, paras);
   const whole = await requireWholeCluster(services, rulesOf(services, paras), signal);
   const { cluster, comps } = whole;
   const metadata = backup.images.find(({ shardId }) => shardId === 0);
@@ -157,6 +157,9 @@ async function prepareRestore(context: Context, paras: ClusterRestoreParas): Pro
     until,
     earliest: oldest.takenAt.getTime() * 1000,
     images: [...images],
+    ...(next !== undefined && {
+      next: { storage: next.storage, isEncrypted: next.isEncrypted, images: [...next.images] },
+    }),
     clearsDatabases: true,
     shards,
     spare: whole.shards.slice(shards.length).map(({ id }) => id),

@@ -3,13 +3,22 @@ import { ClusterDefinitions } from '../../../../control/catalog/logs/definitions
 import { PastMove } from '../../../../control/catalog/moves/move-plan.ts';
 import { BackupPlace } from '../../core/operations.ts';
 
+const StoredImage = Type.Object({ place: BackupPlace, image: Type.String() });
+
+/** The image of a shard or of the metadata, and what shows whether the logs after it are complete. */
+export const RestoredLogs = Type.Object({
+  ...StoredImage.properties,
+  /** All transactions that the server has committed; only if its logs could not be stored in time. */
+  executed: Type.Optional(Type.String()),
+  /** Its image in the next backup; only if the logs have gone to another place from then on. */
+  next: Type.Optional(StoredImage),
+});
+export type RestoredLogs = Static<typeof RestoredLogs>;
+
 /** A shard of the restored cluster. */
 export const CutShard = Type.Object({
   shard: Type.Integer(),
-  place: BackupPlace,
-  image: Type.String(),
-  /** All transactions that the shard has committed; only if its logs could not be stored in time. */
-  executed: Type.Optional(Type.String()),
+  ...RestoredLogs.properties,
   /** Whether everything that the shard had committed after the restored time is known to be stored. */
   isComplete: Type.Optional(Type.Boolean()),
 });
@@ -41,4 +50,6 @@ export const pastOfCluster = Type.Object({
   drops: Type.Optional(Type.Array(Type.Integer())),
   /** Absent in results of earlier versions. */
   wasStandby: Type.Optional(Type.Boolean()),
+  /** Notes about logs whose end could not be checked. Absent in results of earlier versions. */
+  doubts: Type.Optional(Type.Array(Type.String())),
 });
