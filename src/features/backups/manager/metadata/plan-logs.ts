@@ -1,4 +1,5 @@
 import type { Static } from 'typebox';
+import { isDeadlineError, withDeadline } from '../../../../base/core/abort.ts';
 import { restoreTimeText } from '../../../../base/core/backups/restore-time.ts';
 import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { GtidSet } from '../../../../base/core/gtid-set.ts';
@@ -59,15 +60,14 @@ async function executedLater(
   signal: AbortSignal,
 ): Promise<{ readonly executed: string; readonly doubt?: string }> {
   if (next === undefined) return { executed: executed ?? '' };
-  const soon = AbortSignal.any([signal, AbortSignal.timeout(nextImageMs)]);
   try {
-    const { gtids } = await withPlace(next.place, (opened) =>
-      new ImageStore(opened).manifest(next.image, soon),
+    const { gtids } = await withDeadline(nextImageMs, signal, (soon) =>
+      withPlace(next.place, (opened) => new ImageStore(opened).manifest(next.image, soon)),
     );
     return { executed: gtids };
   } catch (error) {
     signal.throwIfAborted();
-    if (!(error instanceof KlusterError) && !soon.aborted) throw error;
+    if (!(error instanceof KlusterError) && !isDeadlineError(error)) throw error;
     const doubt = `the last transactions of ${place.folder} may be missing: the next backup cannot be read: ${errorText(error)}`;
     return { executed: executed ?? '', doubt };
   }
