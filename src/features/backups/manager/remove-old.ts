@@ -16,7 +16,7 @@ import { describeBackups } from '../missions/backup/describe.ts';
  * files remain.
  */
 export async function removeOldBackups(services: Services, signal: AbortSignal): Promise<void> {
-  const { database, backups, backupKeys, backupRetentions, clusters } = services.catalog;
+  const { database, clusters } = services.catalog;
   const { all, names } = await database.read(
     async (sql) => ({
       all: await withDays(services, sql),
@@ -25,22 +25,34 @@ export async function removeOldBackups(services: Services, signal: AbortSignal):
     signal,
   );
   const left = leftBackups(all, names, new Date());
+  const failures: unknown[] = [];
   for (const clusterName of new Set(left.map((backup) => backup.clusterName))) {
     const old = left.filter((backup) => backup.clusterName === clusterName);
     // A job may be reading these files, or storing others in the same folders. The next call removes them.
     if (await database.read((sql) => areInUse(services, sql, old), signal)) continue;
     const kept = all.filter((backup) => backup.clusterName === clusterName && !old.includes(backup));
-    if (kept.length > 0) await describeBackups({ services, signal }, kept);
-    await removeFiles(services, { clusterName, old, kept }, signal);
-    await database.write(async (sql) => {
-      for (const backup of old) await backups.remove(sql, backup);
-      const [first] = old;
-      if (kept.length > 0 || first === undefined) return;
-      await backupKeys.remove(sql, first.clusterId);
-      await backupRetentions.remove(sql, first.clusterId);
-    }, signal);
-    services.logger.info({ cluster: clusterName, backups: old.length }, 'old backups were removed');
+    // One broken storage must not let the others fill up.
+    await removeBackups(services, { clusterName, old, kept }, signal).catch((error: unknown) =>
+      failures.push(error),
+    );
+    signal.throwIfAborted();
   }
+  if (failures.length > 0) throw failures[0];
+}
+
+async function removeBackups(services: Services, removal: Removal, signal: AbortSignal): Promise<void> {
+  const { database, backups, backupKeys, backupRetentions } = services.catalog;
+  const { clusterName, old, kept } = removal;
+  if (kept.length > 0) await describeBackups({ services, signal }, kept);
+  await removeFiles(services, removal, signal);
+  await database.write(async (sql) => {
+    for (const backup of old) await backups.remove(sql, backup);
+    const [first] = old;
+    if (kept.length > 0 || first === undefined) return;
+    await backupKeys.remove(sql, first.clusterId);
+    await backupRetentions.remove(sql, first.clusterId);
+  }, signal);
+  services.logger.info({ cluster: clusterName, backups: old.length }, 'old backups were removed');
 }
 
 async function withDays(
