@@ -27,6 +27,8 @@ export interface PlannedLogs {
   readonly imageAt: number;
   /** The latest commit that is restored. */
   readonly reaches: number;
+  /** Transactions of the next backup that are not in logs which end before the restored time. */
+  readonly lacking: GtidSet;
   /** Why it is unknown whether transactions before the restored time are missing. */
   readonly doubt?: string;
 }
@@ -41,36 +43,55 @@ export async function planLogs(logs: RestoredLogs, wish: Wish, signal: AbortSign
     const plan = planReplay(history, { from, until });
     requireReachable(plan, until, place);
     const imageAt = Date.parse(takenAt) * 1000;
-    const planned = { version, plan, imageAt, reaches: Math.max(imageAt, Math.min(until, plan.reaches)) };
-    if (planned.reaches >= until) return planned;
-    const { executed, ...doubt } = await executedLater(logs, wish, signal);
+    const reaches = Math.max(imageAt, Math.min(until, plan.reaches));
+    const planned = { version, plan, imageAt, reaches, lacking: GtidSet.empty };
+    if (reaches >= until) return planned;
     const restored = plan.steps.reduce((sum, step) => sum.union(step.gtids), from);
-    requireStored(
-      { missing: GtidSet.parse(executed).subtract(restored), reaches: planned.reaches, until },
-      place,
-    );
-    return { ...planned, ...doubt };
+    requireStored({ missing: GtidSet.parse(logs.executed ?? '').subtract(restored), reaches, until }, place);
+    if (logs.next === undefined) return planned;
+    const doubt = (why: string): string =>
+      `the transactions of ${place.folder} after ${restoreTimeText(reaches)} may be missing: ${why}`;
+    try {
+      const lacking = (await gtidsOf(logs.next, wish, signal)).subtract(restored);
+      if (lacking.isEmpty) return planned;
+      return {
+        ...planned,
+        lacking,
+        doubt: doubt(`the next backup has ${String(lacking.size)} that are not in the logs`),
+      };
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!(error instanceof KlusterError) && !isDeadlineError(error)) throw error;
+      return { ...planned, doubt: doubt(`the next backup cannot be read: ${errorText(error)}`) };
+    }
   });
 }
 
-/** Transactions that the logs must have if they end before the restored time. */
-async function executedLater(
-  { place, executed, next }: RestoredLogs,
+/**
+ * The metadata change all the time, so their logs tell when a storage has failed. Those of a shard may end long before, because it
+ * was idle. So for a shard the next backup only raises a doubt.
+ * @throws KlusterError restore_time_unreachable
+ */
+export async function checkMetadataLogs(
+  logs: RestoredLogs,
+  wish: Wish,
+  signal: AbortSignal,
+): Promise<Pick<PlannedLogs, 'doubt'>> {
+  if (logs.executed === undefined && logs.next === undefined) return {};
+  const planned = await planLogs(logs, wish, signal);
+  requireStored({ missing: planned.lacking, reaches: planned.reaches, until: wish.until }, logs.place);
+  return planned;
+}
+
+async function gtidsOf(
+  { place, image }: Pick<RestoredLogs, 'place' | 'image'>,
   { withPlace }: Wish,
   signal: AbortSignal,
-): Promise<{ readonly executed: string; readonly doubt?: string }> {
-  if (next === undefined) return { executed: executed ?? '' };
-  try {
-    const { gtids } = await withDeadline(nextImageMs, signal, (soon) =>
-      withPlace(next.place, (opened) => new ImageStore(opened).manifest(next.image, soon)),
-    );
-    return { executed: gtids };
-  } catch (error) {
-    signal.throwIfAborted();
-    if (!(error instanceof KlusterError) && !isDeadlineError(error)) throw error;
-    const doubt = `the last transactions of ${place.folder} may be missing: the next backup cannot be read: ${errorText(error)}`;
-    return { executed: executed ?? '', doubt };
-  }
+): Promise<GtidSet> {
+  const { gtids } = await withDeadline(nextImageMs, signal, (soon) =>
+    withPlace(place, (opened) => new ImageStore(opened).manifest(image, soon)),
+  );
+  return GtidSet.parse(gtids);
 }
 
 interface StoredPart {

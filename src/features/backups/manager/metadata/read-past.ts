@@ -9,7 +9,7 @@ import { parseBranchName } from '../../../../base/core/global-transaction.ts';
 import { clusterId } from '../../../../base/core/ids.ts';
 import { quoteIdentifier } from '../../../../base/engines/mysql/session/quote.ts';
 import { decidedThen, findCut, planCut } from './find-cut.ts';
-import { planLogs } from './plan-logs.ts';
+import { checkMetadataLogs } from './plan-logs.ts';
 import { CutShard, RestoredLogs } from '../../missions/restore/past-of-cluster.ts';
 import {
   imagesInUse,
@@ -63,7 +63,7 @@ export const readPast = defineOperation({
     const { until, cluster, branches, shards } = request;
     return withPastServer(context, request, async (server) => {
       const { session, withPlace } = server;
-      const metadata = await planLogs(request, { until, withPlace }, signal);
+      const metadata = await checkMetadataLogs(request, { until, withPlace }, signal);
       await session.query(`USE ${quoteIdentifier(metadataDatabaseName)}`);
       const named = branches.flatMap((name) => {
         const transaction = parseBranchName(name);

@@ -37,11 +37,13 @@ async function logsOf(
   const { operations: host } = context.services.metadata;
   const { behind = [] } = context.outputOf(stepPaths.archive, Awaited) ?? {};
   const executed = behind.find((one) => one.folder === folder)?.executed;
-  const logs = {
+  const stored = {
     place: await sealedPlace(context, host, { storage, folder, keyOf: keyOf(prepared) }),
     image,
-    ...(executed !== undefined && { executed }),
   };
+  // Only this step may refuse the time. Later ones can follow the point of no return.
+  if (context.path !== stepPaths.cut) return stored;
+  const logs = { ...stored, ...(executed !== undefined && { executed }) };
   const later = next?.images.find((one) => one.shardId === shard);
   if (next === undefined || later === undefined) return logs;
   const order = {
