@@ -51,7 +51,7 @@ async function withoutDirectory<T>(path: string, work: () => Promise<T>): Promis
 
 beforeAll(async () => {
   installation = await TestInstallation.start(await scratchDirectory(), {
-    network: '127.0.216',
+    network: '127.0.217',
     machines: 1,
   });
   probe = await CatalogProbe.open(installation.home);
@@ -108,4 +108,20 @@ test('an idle time at the end of complete former logs is restored', async () => 
   await query(source, 'INSERT INTO t VALUES (3)');
   expect(await restore(time)).toMatchObject({ status: 'done', notes: [] });
   expect(await query(target, 'SELECT id FROM t ORDER BY id')).toEqual([{ id: 1 }, { id: 2 }]);
+});
+
+test('a restore that has waited for its time does not replace rows that its target has got meanwhile', async () => {
+  const used = await createCluster();
+  const time = new Date(Date.now() + 20_000).toISOString();
+  const paras = { src_cluster_id: String(source), dst_cluster_id: String(used), restore_time: time };
+  const job = await installation.submit('cluster_restore', paras);
+  const states = async (): Promise<readonly string[]> =>
+    (await installation.client.job(job)).steps.map(({ state }) => state);
+  await expect.poll(states, { timeout: 60_000 }).toContain('running');
+  await query(used, 'CREATE TABLE early AS SELECT 1 AS id');
+  expect(await installation.ended(job)).toMatchObject({
+    status: 'failed',
+    error: { kind: 'invalid_parameters' },
+  });
+  expect(await query(used, 'SELECT id FROM early')).toEqual([{ id: 1 }]);
 });

@@ -15,6 +15,7 @@ import { restoreRetry } from './data-steps.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
 import { Awaited } from './archive-step.ts';
+import { requireEmptyTarget } from './empty-target.ts';
 import { requireVersions } from './fitting-versions.ts';
 import { Cut, pastOfCluster } from './past-of-cluster.ts';
 import { candidatesOf, place, placementOf } from './placement.ts';
@@ -120,6 +121,8 @@ export function cutStep(prepared: RestorePrepared): Step<Services> {
           `${name} is restored until ${restoreTimeText(at)} only: a transaction of that time was not stored by all of its shards`,
         );
       }
+      // Minutes may have passed since the first check, and the next step destroys the data.
+      await requireEmptyTarget(context, prepared.target);
       return { ...cut, ...(used !== undefined && { used }), moves, drops, wasStandby };
     },
     async undo(context) {

@@ -3,9 +3,8 @@ import { Check } from 'typebox/value';
 import type { Backup } from '../../../../control/catalog/backups/backups.ts';
 import { shardImages } from '../../../../base/core/backups/description.ts';
 import { restoreTimeText } from '../../../../base/core/backups/restore-time.ts';
-import { KlusterError, violationsError } from '../../../../base/core/errors/kluster-error.ts';
+import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { identifier, moment } from '../../../../base/core/parameters/fields.ts';
-import { readUserTables } from '../../../../base/engines/mysql/user-tables.ts';
 import { defineMission } from '../../../../control/jobs/mission.ts';
 import { parallel, pointOfNoReturn, serial } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
@@ -19,12 +18,11 @@ import {
   compsToUpdate,
   updateComputeNodes,
 } from '../../../../control/missions/clusters/update-compute-nodes.ts';
-import type { WholeCluster } from '../../../../control/missions/clusters/whole-cluster.ts';
-import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
 import { awaitArchive, latestRestorable } from './archive-step.ts';
 import { backupFor, restoreCode, restoreViolation as violation } from './choose-backup.ts';
 import { fetchStep, serveSteps, takeOutStep } from './data-steps.ts';
 import { followDefinitions, mirrorToSpare, setSpareAside } from './definition-steps.ts';
+import { requireEmptyTarget } from './empty-target.ts';
 import { clearDatabases, clearShards } from './leftover-steps.ts';
 import { cutStep, defineStep, endInDoubtStep } from './metadata-steps.ts';
 import { requireShardCount } from './placement.ts';
@@ -142,7 +140,7 @@ async function prepareRestore(context: Context, paras: ClusterRestoreParas): Pro
     { source, target },
     { needed: await lastingShards(context, oldest), found: whole.shards.length },
   );
-  await requireNoTables(context, whole);
+  await requireEmptyTarget(context, target);
   const images = shardImages(backup);
   const shards = whole.shards.flatMap(({ id, name }, index) => {
     const image = images[index];
@@ -181,17 +179,4 @@ async function lastingShards({ services, signal }: Context, oldest: Backup): Pro
     ({ id }) =>
       receiving.every((one) => one.id !== id) && oldest.images.some(({ shardId }) => shardId === id),
   ).length;
-}
-
-async function requireNoTables(
-  { services, signal }: Context,
-  { cluster, shards }: WholeCluster,
-): Promise<void> {
-  for (const { id, name } of shards) {
-    const now = await readShard(services, id, signal);
-    const [table] = await now.access.mysql(now.primary, signal, readUserTables);
-    if (table === undefined) continue;
-    const found = `${name} has ${table.database}.${table.table}`;
-    throw violationsError([violation('dst_cluster_id', cluster.id, `must be an empty cluster: ${found}`)]);
-  }
 }
