@@ -125,7 +125,10 @@ export async function fillMirrors(
   added: readonly ShardId[],
 ): Promise<void> {
   const compute = await answeringCompute(context.services, cluster, context.signal);
-  const tables = await readMirroredTables(compute, context.signal);
+  // The lock makes this compute node catch up: it may have been down when a table was created.
+  const tables = await holdingDefinitions(compute, context.signal, () =>
+    readMirroredTables(compute, context.signal),
+  );
   for (const database of new Set(tables.map(({ homeDatabase }) => homeDatabase))) {
     await withPostgres({ ...compute, database }, context.signal, async (session) => {
       for (const table of tables.filter(({ homeDatabase }) => homeDatabase === database)) {
