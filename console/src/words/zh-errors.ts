@@ -141,6 +141,10 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
     '查看消息中的日志行，排除原因后再次运行 kluster up。',
   ],
   already_running: ['此安装的服务器已在运行。', '直接使用，或先用 kluster down 停止。'],
+  mirrors_incomplete: [
+    '删除已被撤销的分片缺少镜像表的行。计算节点不会使用它。',
+    '再次删除该分片。如有需要，请添加新的分片。',
+  ],
   database_closed: [
     '旧版本的计算节点无法复制不允许连接的数据库中的镜像表。',
     '更新集群，或执行 ALTER DATABASE … ALLOW_CONNECTIONS true 并保持到任务结束。',

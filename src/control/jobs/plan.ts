@@ -96,6 +96,8 @@ export interface StepContext<Services> {
   readonly isOwnJob: boolean;
   /** Shows what this step does. Another `done`, or a smaller lag than ever before, counts as progress. */
   readonly work: (work: StepWork) => void;
+  /** Whether the undo of a step of this job has succeeded or failed; null if it has not ended, or the step was never started. */
+  readonly undoOf: (path: string) => 'undone' | 'undo_failed' | null;
   /** Output of a finished step of this job, checked against the schema. Throws if there is none. */
   outputOf<Schema extends Type.TSchema>(path: string, schema: Schema): Type.Static<Schema>;
 }

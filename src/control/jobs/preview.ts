@@ -79,6 +79,7 @@ function contextOf<Services>({
     outputOf: (path) => {
       throw new KlusterError('internal', `a preview has no step ${path} whose output could be read`);
     },
+    undoOf: () => null,
     faultPoint: () => undefined,
     share: () => ({ repairs: [], switchovers: [], unwanted: [], endedRepairs: 0 }),
     isOwnJob: false,

@@ -80,6 +80,10 @@ export class StepRunner<Services> {
         reached([work.done, leastLagMs].join());
         recorder.showWork(path, work);
       },
+      undoOf: (other) => {
+        const found = state.findStep(other)?.state;
+        return found === 'undone' || found === 'undo_failed' ? found : null;
+      },
       outputOf: (from, schema) => this.#outputOf(from, schema),
       faultPoint: (place) => this.#fault(path, place),
     };

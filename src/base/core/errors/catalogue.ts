@@ -347,6 +347,12 @@ export const errorCatalogue = {
     meaning: 'Compute nodes of an earlier version cannot copy the mirrored tables of a closed database.',
     hint: 'Update the cluster, or run ALTER DATABASE … ALLOW_CONNECTIONS true until the job has ended.',
   },
+  mirrors_incomplete: {
+    code: 70001,
+    status: 409,
+    meaning: 'A shard whose deletion was undone lacks rows of mirrored tables. Compute nodes do not use it.',
+    hint: 'Delete the shard again. Add a new one if you need it.',
+  },
   shard_holds_tables: {
     code: 70504,
     status: 409,

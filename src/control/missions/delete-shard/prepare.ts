@@ -61,7 +61,9 @@ export async function removalOf(
   const shardName = shards.find((shard) => shard.id === id)?.name ?? '';
   const nodes = await catalog.readStorageNodes({ shardId: id }, signal);
   const backups = await catalog.database.read((sql) => catalog.backups.list(sql, cluster.id), signal);
+  const full = await catalog.database.read((sql) => catalog.shards.listFull(sql, cluster.id), signal);
   return {
+    wasMirrorsOnly: full.every((shard) => shard.id !== id),
     clusterId: cluster.id,
     clusterName: cluster.name,
     shardId: id,

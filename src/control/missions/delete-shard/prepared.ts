@@ -30,6 +30,8 @@ export const deleteShardPrepared = Type.Object({
   dropsOld: Type.Optional(Type.Boolean()),
   /** Whether the cluster is in a pair. Absent in jobs of earlier versions. */
   hasStandby: Type.Optional(Type.Boolean()),
+  /** Whether an earlier job has left the shard with incomplete mirrored tables. Absent in jobs of earlier versions. */
+  wasMirrorsOnly: Type.Optional(Type.Boolean()),
 });
 
 export type DeleteShardPrepared = Type.Static<typeof deleteShardPrepared>;

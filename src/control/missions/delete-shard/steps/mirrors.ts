@@ -1,3 +1,4 @@
+import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { clusterId, shardId } from '../../../../base/core/ids.ts';
 import type { RetryPolicy, Step } from '../../../jobs/plan.ts';
 import type { Services } from '../../../jobs/services.ts';
@@ -31,7 +32,17 @@ export function keepMirrorsOnly(prepared: DeleteShardPrepared): Step<Services> {
       await setMirrorsOnly(context, cluster, [shard], true);
       return null;
     },
-    undo: (context) => setMirrorsOnly(context, cluster, [shard], false),
+    async undo(context) {
+      // Compute nodes would read the stale copies of the shard.
+      const refill = context.undoOf('delete_shard/mirrors/unmirror');
+      if (refill === 'undo_failed')
+        throw new KlusterError(
+          'mirrors_incomplete',
+          `${prepared.shardName} stays out of use, because it has not got the mirrored tables again`,
+        );
+      if (refill === 'undone' || prepared.wasMirrorsOnly !== true)
+        await setMirrorsOnly(context, cluster, [shard], false);
+    },
   };
 }
 
