@@ -1,6 +1,7 @@
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
+import { textOf } from '../../../src/base/engines/sql.ts';
 import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
@@ -26,9 +27,24 @@ beforeAll(async () => {
 }, jobMs);
 afterAll(async () => {
   await client?.end();
-  await probe?.close();
-  await installation?.close();
+  try {
+    await dropOldTables();
+  } finally {
+    await probe?.close();
+    await installation?.close();
+  }
 });
+
+/** The doctor names the tables that moves have left on their old shards. */
+async function dropOldTables(): Promise<void> {
+  const old =
+    "SELECT TABLE_NAME AS name FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'kluster_moved' AND TABLE_NAME REGEXP '^m.*(moved|returned)_1$'";
+  for (const { primary } of (await probe.cluster(cluster)).shards)
+    await probe.onStorage(primary, async (session) => {
+      for (const row of await session.query(old))
+        await session.query(`DROP TABLE kluster_moved.${textOf(row, 'name')}`);
+    });
+}
 
 const shardIds = async (): Promise<readonly string[]> =>
   (await probe.cluster(cluster)).shards.map(({ id }) => String(id));
