@@ -261,13 +261,11 @@ change_by_keys(const KlusterSearchedChange *searched, const List *rows, KlusterK
 	change.keeps_primary_keys = searched->search.keeps_keys != NULL;
 	foreach(cell, rows)
 	{
-		must_check |= ((const KlusterFoundRow *) lfirst(cell))->has_changed;
-		{
-			const KlusterFoundRow *row = lfirst(cell);
+		const KlusterFoundRow *row = lfirst(cell);
 
-			/* `changes_key` is of the row as it was found. */
-			change.keeps_primary_keys &= !row->changes_key && !row->has_changed;
-		}
+		must_check |= row->has_changed;
+		/* `changes_key` is of the row as it was found. */
+		change.keeps_primary_keys &= !row->changes_key && !row->has_changed;
 	}
 	change.sql = psprintf("%s WHERE %s AND ((%s) + 0) IS TRUE", searched->head,
 						  kluster_found_condition(searched->locker, rows, test),
