@@ -6,10 +6,10 @@ import {
   type SearchSchemaInput,
 } from '@tanstack/react-router';
 import { statementSearch } from './data/activity.ts';
+import { clusterTabs, type ClusterSearch } from './data/cluster-search.ts';
 import { spans } from './data/series.ts';
 import { NoPage } from './parts/notices.tsx';
 import { Overview } from './screens/overview.tsx';
-import { ClusterScreen, clusterTabs, type ClusterSearch } from './screens/cluster.tsx';
 import { SignIn } from './screens/sign-in.tsx';
 import { Shell } from './shell/shell.tsx';
 
@@ -32,7 +32,7 @@ const signInRoute = createRoute({
 const clusterRoute = createRoute({
   getParentRoute: () => rootRoute,
   path: '/clusters/$cluster',
-  component: ClusterScreen,
+  component: lazyRouteComponent(() => import('./screens/cluster.tsx'), 'ClusterScreen'),
   validateSearch: (given: Given): ClusterSearch => {
     const tab = clusterTabs.find((name) => name === given['tab']);
     const [node, task, at] = [textOf(given['node']), textOf(given['task']), textOf(given['at'])];

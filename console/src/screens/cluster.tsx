@@ -2,11 +2,10 @@ import { useQuery } from '@tanstack/react-query';
 import { getRouteApi, Link } from '@tanstack/react-router';
 import { lazy, Suspense, useCallback } from 'react';
 import type { ClusterMapJson } from '../../../src/base/client/index.ts';
-import type { StatementSearch } from '../data/activity.ts';
+import { clusterTabs } from '../data/cluster-search.ts';
 import { clusterHealthText, pairRoleText, toneOf, troubleText } from '../data/health.ts';
 import { liveFiguresQuery } from '../data/live-figures.ts';
 import { pastClusterQuery } from '../data/queries.ts';
-import type { Span } from '../data/series.ts';
 import { useWords } from '../data/settings.tsx';
 import { useTopology } from '../data/topology.ts';
 import { ClusterMap } from '../map/cluster-map.tsx';
@@ -35,34 +34,6 @@ const Sessions = lazy(async () => ({ default: (await import('./activity/sessions
 const Figures = lazy(async () => ({ default: (await import('./figures.tsx')).Figures }));
 
 const clusterRoute = getRouteApi('/clusters/$cluster');
-
-export const clusterTabs = [
-  'map',
-  'statements',
-  'sessions',
-  'failovers',
-  'history',
-  'jobs',
-  'connect',
-  'tables',
-  'backups',
-  'standby',
-  'import',
-  'sql',
-  'actions',
-] as const;
-
-export interface ClusterSearch extends StatementSearch {
-  readonly tab?: (typeof clusterTabs)[number];
-  /** `s4`: storage node 4; `c1`: compute node 1. */
-  readonly node?: string;
-  /** Id of a failover. */
-  readonly task?: string;
-  /** The map shows this moment; default: now. */
-  readonly at?: string;
-  /** Length of time of the charts; default: 1. */
-  readonly hours?: Span;
-}
 
 /** Such as `MySQL 8.4.2, 9.7.4` during an update. */
 function engines({ shards, comps }: ClusterMapJson): readonly string[] {
