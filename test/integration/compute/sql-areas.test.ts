@@ -137,17 +137,19 @@ test.for(timings)('inserts before changes of the referenced row cause no deadloc
   await pair.compute.query('DROP TABLE comment, post');
 });
 
-test('no session can delete a row to which an unchecked row of another session refers', async () => {
+test('of a deletion and the check of a deferred foreign key, the later one fails', async () => {
   const [writer, deleter] = [await pair.node.session(), await pair.node.session()];
   // The rows come last, so that the shard gets the key.
   await writer.query(`CREATE TABLE owner (id int PRIMARY KEY);
     CREATE TABLE owned (id int PRIMARY KEY, owner int REFERENCES owner INITIALLY DEFERRED);
     INSERT INTO owner VALUES (1), (2)`);
   await writer.query('BEGIN; INSERT INTO owned VALUES (1, 9), (2, 1)');
+  // As in PostgreSQL, only the check locks the referenced rows.
+  await writer.query('INSERT INTO owner VALUES (9); SET CONSTRAINTS ALL IMMEDIATE');
   const refused = expect(deleter.query('DELETE FROM owner WHERE id = 1')).rejects.toMatchObject({
     code: '23503',
   });
-  await writer.query('INSERT INTO owner VALUES (9); COMMIT');
+  await writer.query('COMMIT');
   await refused;
   await deleter.query('BEGIN; DELETE FROM owner WHERE id = 2');
   await writer.query('BEGIN; INSERT INTO owned VALUES (3, 8), (4, 2)');
