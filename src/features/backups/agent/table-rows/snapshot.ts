@@ -32,9 +32,12 @@ const againMs = 2000;
 
 type Named = Pick<NamedTables, 'schema' | 'table'>;
 
+/** Without what other tables can change, such as the number of a group. */
+type Place = Pick<ShardedTable, 'schema' | 'name' | 'relation' | 'database' | 'table' | 'shard'>;
+
 interface Survey {
   readonly listed: readonly SelectedTable[];
-  readonly places: readonly ShardedTable[];
+  readonly places: readonly Place[];
 }
 
 export interface SnapshotTables {
@@ -86,7 +89,17 @@ async function survey(
   const nameOf = (schema: string, table: string): string => JSON.stringify([schema, table]);
   const names = new Set(listed.map(({ schema, table }) => nameOf(schema, table)));
   const sharded = await readShardedTables(compute, signal, compute.database);
-  return { listed, places: sharded.filter(({ schema, name }) => names.has(nameOf(schema, name))) };
+  const places = sharded
+    .filter(({ schema, name }) => names.has(nameOf(schema, name)))
+    .map(({ schema, name, relation, database, table, shard }) => ({
+      schema,
+      name,
+      relation,
+      database,
+      table,
+      shard,
+    }));
+  return { listed, places };
 }
 
 /**
@@ -105,7 +118,7 @@ interface Lock {
 }
 
 /** Locks for the tables on each shard. One shard needs none: its snapshot is of one moment anyway. */
-function locksFor(places: readonly ShardedTable[], primaries: readonly Primary[]): readonly Lock[] {
+function locksFor(places: readonly Place[], primaries: readonly Primary[]): readonly Lock[] {
   if (new Set(places.map(({ shard }) => shard)).size < 2) return [];
   return primaries.flatMap((primary) => {
     const tables = places.filter(({ shard }) => shard === 'all' || shard === primary.id);
@@ -116,7 +129,7 @@ function locksFor(places: readonly ShardedTable[], primaries: readonly Primary[]
 /** Opens the snapshot of each shard. False if transactions of others did not end in time. */
 async function open(
   session: SqlSession,
-  { places, locks }: { readonly places: readonly ShardedTable[]; readonly locks: readonly Lock[] },
+  { places, locks }: { readonly places: readonly Place[]; readonly locks: readonly Lock[] },
   signal: AbortSignal,
 ): Promise<boolean> {
   await session.query('BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY');
