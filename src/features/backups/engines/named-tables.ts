@@ -8,6 +8,8 @@ export interface FoundTable {
   readonly hasRows: boolean;
 }
 
+const inSelectedSchema = `CASE WHEN $1::text IS NULL THEN nspname !~ '^(pg_|information_schema$|kluster$)' ELSE nspname = $1 END`;
+
 /**
  * The tables that a name stands for: a table with its partitions, or all tables and views of a schema or
  * database.
@@ -20,7 +22,7 @@ export async function tablesOf(
     `WITH RECURSIVE found AS (
        SELECT pg_class.oid FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
         WHERE relkind IN ('r', 'p', 'f', 'v', 'm') AND ($2::text IS NULL OR relname = $2)
-          AND CASE WHEN $1::text IS NULL THEN nspname !~ '^(pg_|information_schema$|kluster$)' ELSE nspname = $1 END
+          AND ${inSelectedSchema}
           AND NOT EXISTS (SELECT 1 FROM pg_depend WHERE objid = pg_class.oid AND classid = 'pg_class'::regclass AND deptype = 'e')
        UNION SELECT inhrelid FROM pg_inherits JOIN found ON inhparent = found.oid)
      SELECT nspname AS schema, relname AS name, relkind::text AS kind FROM found JOIN pg_class ON pg_class.oid = found.oid
@@ -32,4 +34,20 @@ export async function tablesOf(
     table: textOf(row, 'name'),
     hasRows: ['r', 'f'].includes(textOf(row, 'kind')),
   }));
+}
+
+/** The sequences of a schema or database that no table owns. The dump of a table has none of them. */
+export async function freeSequencesOf(
+  session: SqlSession,
+  { schema, table }: Pick<NamedTables, 'schema' | 'table'>,
+): Promise<readonly FoundTable[]> {
+  if (table !== null) return [];
+  const rows = await session.rows(
+    `SELECT nspname AS schema, relname AS name FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
+      WHERE relkind = 'S' AND ${inSelectedSchema}
+        AND NOT EXISTS (SELECT 1 FROM pg_depend
+                         WHERE objid = pg_class.oid AND classid = 'pg_class'::regclass AND deptype IN ('a', 'i', 'e'))`,
+    [schema],
+  );
+  return rows.map((row) => ({ schema: textOf(row, 'schema'), table: textOf(row, 'name'), hasRows: false }));
 }

@@ -1,5 +1,14 @@
 import Type, { type Static } from 'typebox';
-import type { CopiedTables } from '../../core/operations.ts';
+import { Check } from 'typebox/value';
+import { CopiedTables } from '../../core/operations.ts';
+import {
+  dropGuardedTables,
+  guardedTables,
+  removeGuards,
+  withGuards,
+  withoutEventTriggers,
+  type Guard,
+} from '../../engines/restore-guard.ts';
 import { partitionShard } from '../../core/ordinary-tables.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { unseal } from '../../../../base/core/trust/seal.ts';
@@ -7,6 +16,7 @@ import { pipePrograms } from '../../../../base/system/pipe-programs.ts';
 import { quoteIdentifier } from '../../../../base/engines/postgres/quote.ts';
 import { sessionOptions } from '../../../../base/engines/postgres/session-settings.ts';
 import { withTextSession } from '../../../../base/engines/postgres/text-session.ts';
+import { textOf } from '../../../../base/engines/sql.ts';
 import { parseBody } from '../../../../agent/bodies.ts';
 import {
   ComputeDatabase,
@@ -18,7 +28,7 @@ import {
 } from '../table-rows/dump-program.ts';
 import { distributeAgain, distributionsOf } from '../table-rows/distributed-tables.ts';
 import { restoreObjects } from '../table-rows/large-objects.ts';
-import { withLoadingRole } from '../table-rows/loading-role.ts';
+import { loadingRoleOf, withLoadingRole } from '../table-rows/loading-role.ts';
 import { hideRows, rowSecurityOf, secureTables } from '../table-rows/row-security.ts';
 import { storageParametersOf } from '../table-rows/storage-parameters.ts';
 import { persistenceOf } from '../table-rows/unlogged-tables.ts';
@@ -32,6 +42,8 @@ const CopyRequest = Type.Object({
   /** Both passwords as encrypted JSON. */
   sealedPasswords: Type.String({ maxLength: 10_000, pattern: '^[\\w-]+$' }),
   ...Selection,
+  /** The name of the constraint that keeps writers out; absent in the requests of earlier versions. */
+  guard: Type.Optional(Type.String({ minLength: 1, maxLength: 63 })),
   /** Shard numbers of the source cluster with the corresponding ones of the target cluster. */
   shards: Type.Record(Type.String(), Type.String()),
 });
@@ -43,61 +55,146 @@ export const copyTablesOperation = defineOperation({
   request: CopyRequest,
   subject: ({ to }) => `tables of ${to.hostaddr}:${String(to.port)}`,
   async run(context, request) {
-    const { secret, report, notes, keep, signal } = context;
-    const { tables } = request;
+    const { secret, notes, keep, signal } = context;
     const text = unseal(secret, 'operation-passwords', request.sealedPasswords);
     const passwords = parseBody(Passwords, JSON.parse(text));
-    const superuser = { ...request.to, password: passwords.to };
-    // After an interruption, the tables and some rows may be there from the earlier attempt.
-    const isRepeated = notes !== null;
-    await keep({ begun: true });
-    const complaints: string[] = [];
-    const define = async (section: 'pre-data' | 'post-data'): Promise<void> => {
-      report({ doing: `copying ${section}`, done: 0, total: 0 });
-      const read = ['--quiet', '--echo-errors'];
-      const options = { dump: [`--section=${section}`], read, password: passwords.from, to: superuser };
-      const said = await pipe(context, request, {
-        ...options,
-        change: (definitions) => renumbered(definitions, request.shards),
-      });
-      if (said !== '') complaints.push(said);
+    // A load that goes on at another compute node has another role, so it cannot write to these tables.
+    const role = loadingRoleOf(`${context.key} ${request.guard ?? ''}`);
+    const copy: Copy = {
+      context,
+      request,
+      source: { ...request.from, password: passwords.from },
+      superuser: { ...request.to, password: passwords.to },
+      guard: { name: request.guard ?? role, role },
     };
-    await define('pre-data');
-    const taken = isRepeated ? undefined : complaints.join('\n').match(/relation .* already exists/)?.[0];
-    if (taken !== undefined) throw new KlusterError('restored_table_exists', taken);
-    const source = { ...request.from, password: passwords.from };
-    await copyPersistence(source, superuser, tables, signal);
-    const security = await withTextSession(source, signal, (session) =>
-      rowSecurityOf(session, tables, 'everywhere'),
+    const copied = Check(CopiedTables, notes) ? notes : { complaints: await copyTables(copy) };
+    // From here on applications can write, so the tables are never loaded again.
+    await keep(copied);
+    await withTextSession(copy.superuser, signal, (session) =>
+      removeGuards(session, copy.guard.name, signal),
     );
-    report({ doing: 'copying rows', done: 0, total: 0 });
-    await withLoadingRole(superuser, { key: context.key, tables }, signal, async (login) => {
-      await withTextSession(superuser, signal, (session) => hideRows(session, security, login.user));
-      await pipe(context, request, {
-        dump: ['--section=data', '--include-foreign-data=kluster'],
-        read: ['--quiet', '--set=ON_ERROR_STOP=1', ...(isRepeated ? emptied(tables) : []), '--file=-'],
-        password: passwords.from,
-        to: { ...request.to, ...login },
-      });
-    });
-    complaints.push(
-      ...(await withTextSession(source, signal, (from) =>
-        withTextSession(superuser, signal, (to) => restoreObjects(from, to, request)),
-      )),
-    );
-    await define('post-data');
-    await withTextSession(superuser, signal, (session) => secureTables(session, tables, security));
-    await withTextSession(source, signal, (from) =>
-      withTextSession(superuser, signal, async (to) => {
-        const refused = await distributeAgain(to, await distributionsOf(from, tables));
-        const copies = refused.length === 0 ? 'distributed' : 'partitioned';
-        for (const statement of await storageParametersOf(from, tables, copies)) await to.query(statement);
-        complaints.push(...refused);
-      }),
-    );
-    return { complaints } satisfies Static<typeof CopiedTables>;
+    return copied;
   },
 });
+
+interface Copy {
+  readonly context: OperationContext;
+  readonly request: CopyRequest;
+  readonly source: Pipe['to'];
+  readonly superuser: Pipe['to'];
+  readonly guard: Guard;
+}
+
+/** Returns complaints. */
+async function copyTables(copy: Copy): Promise<string[]> {
+  const { context, request, source, superuser, guard } = copy;
+  const { report, signal } = context;
+  const { tables } = request;
+  const complaints = await createTables(copy);
+  await copyPersistence(source, superuser, tables, signal);
+  const security = await withTextSession(source, signal, (session) =>
+    rowSecurityOf(session, tables, 'everywhere'),
+  );
+  report({ doing: 'copying rows', done: 0, total: 0 });
+  await withLoadingRole(superuser, { user: guard.role, tables }, signal, async (login) => {
+    await withTextSession(superuser, signal, (session) => hideRows(session, security, login.user));
+    await pipe(context, request, {
+      dump: ['--section=data', '--include-foreign-data=kluster'],
+      read: ['--quiet', '--set=ON_ERROR_STOP=1', '--file=-'],
+      password: source.password,
+      to: { ...request.to, ...login },
+    });
+  });
+  complaints.push(
+    ...(await withTextSession(source, signal, (from) =>
+      withTextSession(superuser, signal, (to) => restoreObjects(from, to, request)),
+    )),
+    ...(await define(copy, 'post-data')),
+  );
+  await withTextSession(source, signal, (from) =>
+    withTextSession(superuser, signal, async (to) => {
+      await to.query(withoutEventTriggers);
+      await secureTables(to, tables, security);
+      const refused = await distributeAgain(to, await distributionsOf(from, tables));
+      const copies = refused.length === 0 ? 'distributed' : 'partitioned';
+      for (const statement of await storageParametersOf(from, tables, copies)) await to.query(statement);
+      complaints.push(...refused);
+    }),
+  );
+  return complaints;
+}
+
+/** Returns complaints. */
+async function define(
+  { context, request, source, superuser }: Copy,
+  section: 'pre-data' | 'post-data',
+  change = (definitions: string): string => definitions,
+): Promise<string[]> {
+  context.report({ doing: `copying ${section}`, done: 0, total: 0 });
+  const said = await pipe(context, request, {
+    dump: [`--section=${section}`],
+    // Only the dump of a database has event triggers.
+    read: [
+      '--quiet',
+      '--echo-errors',
+      ...(request.schema === null ? [`--command=${withoutEventTriggers}`] : []),
+      '--file=-',
+    ],
+    password: source.password,
+    to: superuser,
+    change: (definitions) => renumbered(change(definitions), request.shards),
+  });
+  return said === '' ? [] : [said];
+}
+
+/**
+ * Creates empty tables with guards. Returns complaints.
+ * @throws KlusterError restored_table_exists, program_failed
+ */
+async function createTables(copy: Copy): Promise<string[]> {
+  const { context, request, source, superuser, guard } = copy;
+  const { notes, keep, signal } = context;
+  // An interrupted attempt may have left rows, and triggers that must not fire for the next ones.
+  await withTextSession(superuser, signal, (session) => dropGuardedTables(session, guard.name, signal));
+  await keep({ begun: true });
+  const names = await namesOf(source, request.tables, signal);
+  let guarded: readonly string[] = [];
+  const complaints = await define(copy, 'pre-data', (definitions) => {
+    const changed = withGuards(definitions, names, guard);
+    guarded = changed.guarded;
+    return changed.text;
+  });
+  const withRows = request.tables.filter(({ hasRows }) => hasRows);
+  const there = new Set(await namesOf(superuser, request.tables, signal));
+  const own = new Set(await withTextSession(superuser, signal, (to) => guardedTables(to, guard.name)));
+  const taken = guarded.find((name) => there.has(name) && !own.has(name));
+  if (taken !== undefined) throw new KlusterError('restored_table_exists', `${taken} is there already`);
+  // Views and sequences have no guard, and an earlier attempt leaves some of them.
+  const other = notes === null ? /relation .* already exists/.exec(complaints.join('\n'))?.[0] : undefined;
+  if (other !== undefined) throw new KlusterError('restored_table_exists', other);
+  // A view may need tables that are not restored.
+  const missing = (await namesOf(source, withRows, signal)).filter((name) => !there.has(name));
+  if (missing.length > 0)
+    throw new KlusterError('program_failed', `${missing.join(', ')} could not be defined`);
+  return complaints;
+}
+
+/** Those that exist, as PostgreSQL prints them. */
+async function namesOf(
+  database: Pipe['to'],
+  tables: readonly SelectedTable[],
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const names = tables.map(({ schema, table }) => `${quoteIdentifier(schema)}.${quoteIdentifier(table)}`);
+  const rows = await withTextSession(database, signal, (session) =>
+    session.rows(
+      `SELECT to_regclass(name)::text AS name FROM json_array_elements_text($1::json) AS name
+        WHERE to_regclass(name) IS NOT NULL`,
+      [JSON.stringify(names)],
+    ),
+  );
+  return rows.map((row) => textOf(row, 'name'));
+}
 
 async function copyPersistence(
   source: Pipe['to'],
@@ -141,11 +238,6 @@ async function pipe(
   };
   return pipePrograms({ ...programs, ...(change !== undefined && { change }) }, signal);
 }
-
-const emptied = (tables: readonly SelectedTable[]): readonly string[] =>
-  tables
-    .filter(({ hasRows }) => hasRows)
-    .map(({ schema, table }) => `--command=DELETE FROM ${quoteIdentifier(schema)}.${quoteIdentifier(table)}`);
 
 /** The shard option of a foreign table, as pg_dump writes it: on a separate line. */
 const shardOption = /^( {4}shard ')(\d+)(',?)$/;

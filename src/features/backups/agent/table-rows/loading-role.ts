@@ -7,10 +7,14 @@ import { patientLogin, textOf, type SqlAddress, type SqlSession } from '../../..
 import type { SelectedTable } from './dump-program.ts';
 
 interface Loading {
-  /** Identifies the work. A repeated call removes the role of an interrupted one. */
-  readonly key: string;
+  /** A repeated call removes the role of an interrupted one. */
+  readonly user: string;
   readonly tables: readonly SelectedTable[];
 }
+
+/** @param key identifies the work */
+export const loadingRoleOf = (key: string): string =>
+  `kluster_load_${createHash('sha256').update(key).digest('hex').slice(0, 16)}`;
 
 /**
  * Creates a temporary role on this compute node that can write to the tables, and drops it afterwards. Rows must not be
@@ -19,11 +23,10 @@ interface Loading {
  */
 export async function withLoadingRole<T>(
   superuser: SqlAddress,
-  { key, tables }: Loading,
+  { user, tables }: Loading,
   signal: AbortSignal,
   work: (login: { readonly user: string; readonly password: string }) => Promise<T>,
 ): Promise<T> {
-  const user = `kluster_load_${createHash('sha256').update(key).digest('hex').slice(0, 16)}`;
   const password = generatePassword();
   const asSuperuser = (run: (session: SqlSession) => Promise<void>): Promise<void> =>
     // Also after an abort, so that no role is left.

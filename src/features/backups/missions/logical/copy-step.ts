@@ -1,11 +1,12 @@
-import { Parse } from 'typebox/value';
+import { Check, Parse } from 'typebox/value';
 import { valuesField } from '../../../../base/core/user-values.ts';
 import { CopiedTables } from '../../core/operations.ts';
-import { shownTables, tablesText, type NamedTables } from '../../../../base/core/parameters/table-name.ts';
+import { shownTables, tablesText } from '../../../../base/core/parameters/table-name.ts';
 import { runOperation, type OperationHost } from '../../../../base/client/agent-operation.ts';
 import { errorText, KlusterError, userValuesOf } from '../../../../base/core/errors/kluster-error.ts';
 import { clusterId, type ClusterId } from '../../../../base/core/ids.ts';
 import { colonAddress, type ComputeNode } from '../../../../base/core/model.ts';
+import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
 import type { SqlSession } from '../../../../base/engines/sql.ts';
 import type { Step } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
@@ -16,9 +17,10 @@ import {
   onCompute,
   servingComputeNode,
 } from '../../../../control/missions/clusters/compute-session.ts';
-import type { LogicalRestorePrepared, RestoredItem } from './prepared.ts';
-import { makeWay, partsOf, removeTables, renameTables } from './restored-tables.ts';
-import { tablesOf, type FoundTable } from '../../engines/named-tables.ts';
+import { copiedItem, type LogicalRestorePrepared, type RestoredItem } from './prepared.ts';
+import { makeWay, partsOf, removeUnguarded, renameTables } from './restored-tables.ts';
+import { freeSequencesOf, tablesOf } from '../../engines/named-tables.ts';
+import { dropGuardedTables, guardPrefix } from '../../engines/restore-guard.ts';
 
 const deadlineMs = 24 * 3_600_000;
 
@@ -51,7 +53,37 @@ export function copyStep(key: string, copying: Copying): Step<Services> {
         return { host, error: errorText(error), ...valuesField(userValuesOf(error)) };
       }
     },
+    async undo(context, output) {
+      if (Check(copiedItem, output) && output.error === null) return;
+      const comp = await servingComputeNode(context, clusterId(copying.prepared.target));
+      await discard(context, comp, copying.item.to.database);
+    },
   };
+}
+
+const operationKey = ({ jobId, path }: Context): string =>
+  `tables-${String(jobId)}-${path.replaceAll('/', '.')}`;
+
+const noSuchDatabase = '3D000';
+
+/** Ends the load, on whichever compute node it runs, and drops its incomplete tables. */
+async function discard(context: Context, comp: ComputeNode, database: string): Promise<void> {
+  const { services, signal, jobId } = context;
+  for (const one of await services.catalog.readComputeNodes({ clusterId: comp.clusterId }, signal)) {
+    try {
+      await services.agents.of(one).removeOperation(operationKey(context), { signal });
+    } catch (error) {
+      // Its load fails when the tables are gone.
+      if (!(error instanceof KlusterError && error.kind === 'agent_unreachable')) throw error;
+    }
+  }
+  try {
+    await onCompute(context, comp, database, (session) =>
+      dropGuardedTables(session, guardPrefix(jobId), signal),
+    );
+  } catch (error) {
+    if (!(error instanceof EngineSqlError && error.sqlState === noSuchDatabase)) throw error;
+  }
 }
 
 /** @returns what psql has said about definitions, with their statements and the rows that violate them */
@@ -68,20 +100,26 @@ async function copy(
     readClusterAccounts(services, restored, signal),
     readClusterAccounts(services, to.clusterId, signal),
   ]);
-  const { tables, parts } = await onCompute(context, source, name.database, async (session) => {
+  const { tables, parts, sequences } = await onCompute(context, source, name.database, async (session) => {
     await renameTables(session, item, signal);
     const renamed = await tablesOf(session, wanted);
-    return { tables: renamed, parts: await partsOf(session, renamed) };
+    return {
+      tables: renamed,
+      parts: await partsOf(session, renamed),
+      sequences: await freeSequencesOf(session, wanted),
+    };
   });
   const host = services.agents.of(to);
-  const key = `tables-${String(context.jobId)}-${context.path.replaceAll('/', '.')}`;
+  const key = operationKey(context);
   const onTarget = (work: (session: SqlSession) => Promise<void>): Promise<void> =>
     onCompute(context, to, wanted.database, work);
   // After an interruption, existing tables may come from an earlier attempt of this step.
-  if (!(await isKnown(host, key, signal)))
+  if (!(await isKnown(host, key, signal))) {
+    await discard(context, to, wanted.database);
     await onTarget((session) =>
-      makeWay(session, wanted, { names: [...tables, ...parts], owner: here.application.user }),
+      makeWay(session, wanted, { names: [...tables, ...parts, ...sequences], owner: here.application.user }),
     );
+  }
   const passwords = { from: there.compute_superuser.password, to: here.compute_superuser.password };
   const request = {
     from: databaseOf(source, there.compute_superuser.user, name.database),
@@ -90,12 +128,12 @@ async function copy(
     schema: wanted.schema,
     table: wanted.table,
     tables: tables.map((table) => ({ ...table })),
+    guard: `${guardPrefix(context.jobId)}node_${String(to.id)}_`,
     shards: await shardNumbers(context, { ...prepared, sourceShards: pastShards(context) }, restored),
   };
   try {
     const operation = { key, kind: 'copy-tables', request, onProgress: context.work };
     const { complaints } = Parse(CopiedTables, await runOperation(host, operation, signal));
-    await onTarget((session) => requireThere(session, wanted, tables));
     // E.g. a foreign key to a table that was not restored.
     if (complaints.length > 0)
       await context.note(
@@ -104,10 +142,10 @@ async function copy(
     return complaints;
   } catch (error) {
     signal.throwIfAborted();
-    await host.removeOperation(key, { signal });
-    // Somebody else has created a table with this name meanwhile.
+    await discard(context, to, wanted.database);
+    // Somebody else has created something with this name meanwhile.
     const isForeign = error instanceof KlusterError && error.kind === 'restored_table_exists';
-    if (!isForeign) await onTarget((session) => removeTables(session, tables));
+    if (!isForeign) await onTarget((session) => removeUnguarded(session, [...tables, ...sequences]));
     throw error;
   }
 }
@@ -120,24 +158,6 @@ async function isKnown(host: OperationHost, key: string, signal: AbortSignal): P
     if (error instanceof KlusterError && error.kind === 'operation_not_found') return false;
     throw error;
   }
-}
-
-/** @throws KlusterError program_failed */
-async function requireThere(
-  session: SqlSession,
-  wanted: NamedTables,
-  tables: readonly FoundTable[],
-): Promise<void> {
-  const name = ({ schema, table }: FoundTable): string =>
-    tablesText({ database: wanted.database, schema, table });
-  const there = new Set((await tablesOf(session, wanted)).map(name));
-  // A view may need tables that are not restored.
-  const missing = tables
-    .filter(({ hasRows }) => hasRows)
-    .map(name)
-    .filter((one) => !there.has(one));
-  if (missing.length > 0)
-    throw new KlusterError('program_failed', `${missing.join(', ')} could not be defined`);
 }
 
 /**

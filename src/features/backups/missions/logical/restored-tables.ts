@@ -129,19 +129,14 @@ export async function makeWay(
     );
 }
 
-/** Removes the tables of an incomplete restore. */
-export async function removeTables(session: SqlSession, tables: readonly TableAt[]): Promise<void> {
-  for (const table of tables.toReversed()) {
-    const [row] = await session.rows(
-      'SELECT relkind::text AS kind FROM pg_class WHERE oid = to_regclass($1)',
-      [quoted(table)],
-    );
-    if (row === undefined) continue;
-    await session.query(`DROP ${dropped(textOf(row, 'kind'))} ${quoted(table)} CASCADE`);
-  }
-}
-
-function dropped(kind: string): string {
-  if (kind === 'v') return 'VIEW';
-  return kind === 'm' ? 'MATERIALIZED VIEW' : 'TABLE';
+/** Removes the views and sequences of an incomplete restore. They have no guard, and not all of them go with its tables. */
+export async function removeUnguarded(session: SqlSession, tables: readonly TableAt[]): Promise<void> {
+  const rows = await session.rows(
+    `SELECT format('DROP %s IF EXISTS %s CASCADE',
+                   CASE relkind WHEN 'v' THEN 'VIEW' WHEN 'm' THEN 'MATERIALIZED VIEW' ELSE 'SEQUENCE' END, name) AS statement
+       FROM json_array_elements_text($1::json) AS name JOIN pg_class ON pg_class.oid = to_regclass(name)
+      WHERE relkind IN ('v', 'm', 'S')`,
+    [JSON.stringify(tables.map(quoted))],
+  );
+  for (const row of rows) await session.query(textOf(row, 'statement'));
 }

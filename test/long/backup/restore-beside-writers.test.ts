@@ -1,0 +1,163 @@
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
+import { clusterId } from '../../../src/base/core/ids.ts';
+import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { EngineSqlError } from '../../../src/base/engines/sql-error.ts';
+import { patientLogin, type SqlSession } from '../../../src/base/engines/sql.ts';
+import { CatalogProbe } from '../../support/catalog/catalog-probe.ts';
+import { TestInstallation } from '../../support/installation.ts';
+import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
+import { timeAfterCommits } from '../../support/time-after-commits.ts';
+
+/** `logical_restore` while applications go on using the names of the tables. */
+
+const network = '127.0.190';
+const [undefinedTable, checkViolation] = ['42P01', '23514'];
+
+vi.setConfig({ testTimeout: 600_000 });
+
+let installation: TestInstallation;
+let probe: CatalogProbe;
+let id = 0;
+let time = '';
+
+async function onCompute<T>(work: (session: SqlSession) => Promise<T>, node = 1): Promise<T> {
+  const { hostaddr, port } = (await probe.cluster(id)).comps[node] ?? expect.fail('no such compute node');
+  const account = await probe.account(clusterId(id), 'application');
+  const address = { hostaddr, port, ...account, ...patientLogin, database: 'postgres' };
+  return withPostgres(address, AbortSignal.timeout(500_000), work);
+}
+
+/** The column `v` of the last statement, or the SQLSTATE of the first that fails. */
+const query = (...statements: readonly string[]): Promise<unknown> =>
+  onCompute(async (session) => {
+    let values: unknown[] = [];
+    for (const statement of statements) values = (await session.query(statement)).map((row) => row['v']);
+    return values.map(String);
+  }).catch((error: unknown) => (error instanceof EngineSqlError ? error.sqlState : error));
+
+const definitions = [
+  // The load of a row waits here while a test holds the lock.
+  `CREATE FUNCTION pause() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN
+     IF starts_with(current_user, 'kluster_load') THEN PERFORM pg_advisory_xact_lock_shared(1); END IF;
+     RETURN true; END $$`,
+  ...['orders', 'cancelled'].flatMap((table) => [
+    `CREATE TABLE ${table} (id serial PRIMARY KEY, note text CHECK (public.pause()))`,
+    `INSERT INTO ${table} (note) VALUES ('old'), ('old')`,
+  ]),
+  'CREATE TABLE events (id int PRIMARY KEY CHECK (public.pause())) PARTITION BY RANGE (id)',
+  'CREATE TABLE early PARTITION OF events FOR VALUES FROM (0) TO (10)',
+  'CREATE TABLE marks (id int PRIMARY KEY REFERENCES events)',
+  'INSERT INTO events VALUES (1), (2)',
+  'INSERT INTO marks VALUES (1)',
+  'CREATE SCHEMA shop',
+  "CREATE TYPE shop.state AS ENUM ('new', 'paid')",
+  'CREATE SEQUENCE shop.numbers',
+  "CREATE TABLE shop.bills (id int PRIMARY KEY DEFAULT nextval('shop.numbers'), state shop.state) WITH (distribute_by = id)",
+  'CREATE TABLE shop.lines (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, bill int REFERENCES shop.bills)',
+  "INSERT INTO shop.bills (state) VALUES ('new'), ('paid'), ('paid')",
+  'INSERT INTO shop.lines (bill) VALUES (1)',
+  "CREATE FUNCTION shop.paid() RETURNS bigint LANGUAGE sql AS $$ SELECT count(*) FROM shop.bills WHERE state = 'paid' $$",
+  'CREATE MATERIALIZED VIEW shop.totals AS SELECT shop.paid() AS v',
+  'CREATE VIEW shop.everything AS SELECT count(*) AS v FROM shop.bills',
+];
+
+beforeAll(async () => {
+  installation = await TestInstallation.start(await scratchDirectory(), { network, machines: 1 });
+  probe = await CatalogProbe.open(installation.home);
+  const paras = { ha_mode: 'no_rep', shards: '2', nodes: '1', comps: '2', dbcfg: '1', max_connections: '50' };
+  id = Number((await installation.done('create_cluster', paras)).attachment?.['cluster_id']);
+  const storage = { name: 'vault', stype: 'LOCAL', path: await ownDirectory() };
+  await installation.done('create_backup_storage', storage);
+  await onCompute(async (session) => {
+    for (const statement of definitions) await session.query(statement);
+  });
+  await installation.done('manual_backup_cluster', { cluster_id: String(id), urgent: '1' });
+  time = await timeAfterCommits();
+  const dropped = ['TABLE orders, cancelled, marks, early', 'SCHEMA shop CASCADE'];
+  expect(await query(...dropped.map((objects) => `DROP ${objects}`))).toEqual([]);
+}, 600_000);
+afterAll(async () => {
+  await probe?.close();
+  await installation?.close();
+});
+
+const restore = (names: readonly string[], scope = 'table'): Promise<number> =>
+  installation.submit('logical_restore', {
+    src_cluster_id: String(id),
+    dst_cluster_id: String(id),
+    restore_type: scope,
+    restore: names.map((name) => ({ db_table: `postgres.${name}`, restore_time: time })),
+  });
+
+/** Runs `meanwhile` while the rows of the first table are being loaded. */
+async function restoreBeside(
+  tables: readonly string[],
+  meanwhile: (job: number) => Promise<void>,
+): Promise<JobJson> {
+  const job = await onCompute(async (session) => {
+    await session.query('SELECT pg_advisory_lock(1)');
+    const submitted = await restore(tables.map((table) => `public.${table}`));
+    const waiting = "SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND NOT granted";
+    await vi.waitUntil(async () => (await session.query(waiting)).length > 0, {
+      timeout: 300_000,
+      interval: 200,
+    });
+    await meanwhile(submitted);
+    return submitted;
+  }, 0);
+  const ended = await installation.ended(job);
+  expect(await query("SELECT conname AS v FROM pg_constraint WHERE conname ~ '^kluster_'")).toEqual([]);
+  return ended;
+}
+
+test('a table accepts writers only when it is complete, also after restarts of the agent and the manager', async () => {
+  const answers: unknown[] = [];
+  const job = await restoreBeside(['orders'], async () => {
+    answers.push(await query("INSERT INTO orders (note) VALUES ('new')"));
+    await installation.stopAgent(`${network}.11`);
+    await installation.startAgent(`${network}.11`);
+    await installation.stopManager();
+    await installation.startManager();
+  });
+  expect(job).toMatchObject({ status: 'done' });
+  expect(answers).toEqual([checkViolation]);
+  expect(
+    await query(
+      "INSERT INTO orders (note) VALUES ('new')",
+      "SELECT id || ' ' || note AS v FROM orders ORDER BY id",
+    ),
+  ).toEqual(['1 old', '2 old', expect.stringMatching(/^\d+ new$/)]);
+});
+
+test('a cancelled restore leaves no table', async () => {
+  const job = await restoreBeside(['cancelled'], async (running) => {
+    await installation.client.cancel(running);
+    await installation.ended(running);
+  });
+  expect(job.error?.message).not.toContain('Not undone');
+  expect(await query('TABLE cancelled')).toBe(undefinedTable);
+});
+
+test('a partition gets no rows through its table before it is complete', async () => {
+  let answer: unknown;
+  const job = await restoreBeside(['early', 'marks'], async () => {
+    answer = await query('INSERT INTO events VALUES (3)');
+  });
+  expect(job).toMatchObject({ status: 'done' });
+  expect(answer).toBe(checkViolation);
+  expect(await query('SELECT id AS v FROM events ORDER BY id')).toEqual(['1', '2']);
+  expect(await query('INSERT INTO marks VALUES (9)')).toBe('23503');
+});
+
+test('a schema comes back with its sequences, keys and views', async () => {
+  expect(await installation.ended(await restore(['shop'], 'schema'))).toMatchObject({ status: 'done' });
+  expect(await query('TABLE shop.totals')).toEqual(['2']);
+  expect(await query("INSERT INTO shop.bills (state) VALUES ('new')", 'TABLE shop.everything')).toEqual([
+    '4',
+  ]);
+  expect(await query('INSERT INTO shop.lines (bill) VALUES (-1)')).toBe('23503');
+  await expect(onCompute((session) => session.query('DROP TABLE shop.bills_p0 CASCADE'))).rejects.toThrow(
+    'partition of distributed table',
+  );
+});
