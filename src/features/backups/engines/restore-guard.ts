@@ -1,5 +1,5 @@
 /**
- * A restored table is created with a guard: a CHECK constraint that accepts only the rows of the loading role. So a table
+ * A restored table is created with a guard: a CHECK constraint that accepts only the rows of the restore's own sessions. So a table
  * with a guard belongs to the restore and has no row of an application. Only such tables are loaded or dropped.
  */
 import { fixedDelay, retry } from '../../../base/core/retry.ts';
@@ -12,81 +12,108 @@ export const guardPrefix = (job: number): string => `kluster_restoring_job_${Str
 
 export interface Guard {
   readonly name: string;
-  readonly role: string;
+  /** Also the superuser: event triggers and the functions of materialized views can write in its sessions. */
+  readonly roles: readonly string[];
 }
+
+const identifier = String.raw`(?:(?:"[^"]*")+|\w+)`;
+const qualified = String.raw`${identifier}\.${identifier}`;
+/** Comments, names and literals are matched too, so that no text in them is taken for a statement. */
+const tokens = new RegExp(
+  [
+    String.raw`(?<head>\nCREATE (?:UNLOGGED |FOREIGN )?TABLE (?<table>${qualified})(?: OF ${qualified})?)(?<open> \((?<close>\n\))?)?`,
+    String.raw`--[^\n]*|"[^"]*"|'[^']*'`,
+    String.raw`(?<tag>\$(?:[A-Za-z_]\w*)?\$)[^]*?\k<tag>`,
+  ].join('|'),
+  'g',
+);
 
 /**
  * Adds the guard to the statements of pg_dump that create these tables: a later statement would let writers in before it.
  * @param tables quoted as PostgreSQL quotes them
- * @returns also the tables that it has found. A typed table has no list of columns; its partitions have one.
  */
-export function withGuards(
-  definitions: string,
-  tables: readonly string[],
-  { name, role }: Guard,
-): { readonly text: string; readonly guarded: readonly string[] } {
-  const constraint = `CONSTRAINT ${quoteIdentifier(name)} CHECK (SESSION_USER = ${quoteText(role)})`;
+export function withGuards(definitions: string, tables: readonly string[], { name, roles }: Guard): string {
+  const condition = `SESSION_USER IN (${roles.map((role) => quoteText(role)).join(', ')})`;
+  const constraint = `CONSTRAINT ${quoteIdentifier(name)} CHECK (${condition})`;
   const wanted = new Set(tables);
-  const guarded: string[] = [];
-  const text = definitions.replace(createTable, (whole, start: string, table: string, end?: string) => {
-    if (!wanted.has(table)) return whole;
-    guarded.push(table);
-    return `${start}${table} (${constraint}${end ?? ','}`;
-  });
-  return { text, guarded };
+  let [text, copied] = ['', 0];
+  for (const { 0: whole, index, groups = {} } of definitions.matchAll(tokens)) {
+    const { head, table, open, close } = groups;
+    if (head === undefined || table === undefined || !wanted.has(table)) continue;
+    const hasColumns = open !== undefined && close === undefined;
+    text += `${definitions.slice(copied, index)}${head} (${constraint}${hasColumns ? ',' : ')'}`;
+    copied = index + whole.length;
+  }
+  return text + definitions.slice(copied);
 }
-
-const identifier = String.raw`(?:"(?:[^"]|"")+"|[^\s".]+)`;
-/** After the comment with which pg_dump begins an object, so that the text of a function does not match. */
-const createTable = new RegExp(
-  String.raw`(\n-- Name: .*\n--\n\nCREATE (?:UNLOGGED |FOREIGN )?TABLE )(${identifier}\.${identifier}) \((\n\))?`,
-  'g',
-);
 
 /** Tables before their partitions and children, which inherit the guard. */
 const selectGuarded = `
-  SELECT conrelid::regclass::text AS name, conname AS guard, coninhcount > 0 AS is_inherited FROM pg_constraint
+  SELECT conrelid::regclass::text AS name, conname AS guard, coninhcount > 0 AS is_inherited,
+         CASE relkind WHEN 'f' THEN 'FOREIGN TABLE' ELSE 'TABLE' END AS kind
+    FROM pg_constraint JOIN pg_class ON pg_class.oid = conrelid
    WHERE contype = 'c' AND starts_with(conname, $1) ORDER BY is_inherited, conrelid`;
 
 export async function guardedTables(session: SqlSession, prefix: string): Promise<readonly string[]> {
   return (await session.rows(selectGuarded, [prefix])).map((row) => textOf(row, 'name'));
 }
 
-/** A restored event trigger would add rows to restored tables, or fail at their guards. */
-export const withoutEventTriggers = 'SET session_replication_role = replica';
-
 /** deadlock_detected, lock_not_available, object_in_use */
 const busy: ReadonlySet<string | undefined> = new Set(['40P01', '55P03', '55006']);
 
 /** Readers and other jobs can use the tables already. */
-async function whenFree(session: SqlSession, statement: string, signal: AbortSignal): Promise<void> {
+async function whenFree(
+  session: SqlSession,
+  signal: AbortSignal,
+  work: () => Promise<unknown>,
+): Promise<void> {
+  // A restored event trigger would note these statements in a restored table.
+  await session.query('SET session_replication_role = replica');
+  await session.query('SET kluster.autocommit_before_ddl = off');
   const when = (error: unknown): boolean => error instanceof EngineSqlError && busy.has(error.sqlState);
   const end = performance.now() + overAllTables.timeoutMs;
-  await retry({ ...fixedDelay(1000), signal, when, deadline: () => end }, () =>
-    session.query(statement, overAllTables),
-  );
+  const beforeWait = async (): Promise<void> => void (await session.query('ROLLBACK'));
+  await retry({ ...fixedDelay(1000), signal, when, beforeWait, deadline: () => end }, work);
 }
 
+/** @returns whether there were any */
 export async function dropGuardedTables(
   session: SqlSession,
   prefix: string,
   signal: AbortSignal,
-): Promise<void> {
-  await session.query(withoutEventTriggers);
-  for (const table of await guardedTables(session, prefix))
-    await whenFree(session, `DROP TABLE IF EXISTS ${table} CASCADE`, signal);
+): Promise<boolean> {
+  const tables = await guardedTables(session, prefix);
+  for (const table of tables)
+    await whenFree(session, signal, async () => {
+      const found = `SELECT * FROM (${selectGuarded}) AS guarded WHERE name = $2`;
+      const [row] = await session.rows(found, [prefix, table]);
+      // It has gone with an earlier table.
+      if (row === undefined) return;
+      // The comment locks the table, and fails if a load that was given up has opened it just now.
+      await session.query(
+        `COMMENT ON CONSTRAINT ${quoteIdentifier(textOf(row, 'guard'))} ON ${table} IS NULL;
+         DROP ${textOf(row, 'kind')} ${table} CASCADE`,
+        overAllTables,
+      );
+    });
+  return tables.length > 0;
 }
 
-/** Opens the tables to applications. Can be repeated. */
+/** Opens all tables to applications or none, because a failed job drops those that are left. Can be repeated. */
 export async function removeGuards(session: SqlSession, prefix: string, signal: AbortSignal): Promise<void> {
-  await session.query(withoutEventTriggers);
-  // Each round frees one level of inheritance.
-  for (;;) {
-    const own = (await session.rows(selectGuarded, [prefix])).filter((row) => row['is_inherited'] === false);
-    if (own.length === 0) return;
-    for (const row of own) {
-      const [table, guard] = [textOf(row, 'name'), quoteIdentifier(textOf(row, 'guard'))];
-      await whenFree(session, `ALTER TABLE IF EXISTS ${table} DROP CONSTRAINT IF EXISTS ${guard}`, signal);
+  await whenFree(session, signal, async () => {
+    await session.query('BEGIN');
+    // Each round frees one level of inheritance.
+    for (;;) {
+      const own = (await session.rows(selectGuarded, [prefix])).filter(
+        (row) => row['is_inherited'] === false,
+      );
+      if (own.length === 0) break;
+      for (const row of own) {
+        const [table, guard] = [textOf(row, 'name'), quoteIdentifier(textOf(row, 'guard'))];
+        await session.query(`ALTER TABLE ${table} DROP CONSTRAINT IF EXISTS ${guard}`, overAllTables);
+      }
     }
-  }
+    await session.query('COMMIT', overAllTables);
+  });
 }

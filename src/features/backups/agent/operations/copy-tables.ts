@@ -6,7 +6,6 @@ import {
   guardedTables,
   removeGuards,
   withGuards,
-  withoutEventTriggers,
   type Guard,
 } from '../../engines/restore-guard.ts';
 import { partitionShard } from '../../core/ordinary-tables.ts';
@@ -65,7 +64,8 @@ export const copyTablesOperation = defineOperation({
       request,
       source: { ...request.from, password: passwords.from },
       superuser: { ...request.to, password: passwords.to },
-      guard: { name: request.guard ?? role, role },
+      guard: { name: request.guard ?? role, roles: [role, request.to.user] },
+      role,
     };
     const copied = Check(CopiedTables, notes) ? notes : { complaints: await copyTables(copy) };
     // From here on applications can write, so the tables are never loaded again.
@@ -83,11 +83,13 @@ interface Copy {
   readonly source: Pipe['to'];
   readonly superuser: Pipe['to'];
   readonly guard: Guard;
+  /** It loads the rows. */
+  readonly role: string;
 }
 
 /** Returns complaints. */
 async function copyTables(copy: Copy): Promise<string[]> {
-  const { context, request, source, superuser, guard } = copy;
+  const { context, request, source, superuser, role } = copy;
   const { report, signal } = context;
   const { tables } = request;
   const complaints = await createTables(copy);
@@ -96,7 +98,7 @@ async function copyTables(copy: Copy): Promise<string[]> {
     rowSecurityOf(session, tables, 'everywhere'),
   );
   report({ doing: 'copying rows', done: 0, total: 0 });
-  await withLoadingRole(superuser, { user: guard.role, tables }, signal, async (login) => {
+  await withLoadingRole(superuser, { user: role, tables }, signal, async (login) => {
     await withTextSession(superuser, signal, (session) => hideRows(session, security, login.user));
     await pipe(context, request, {
       dump: ['--section=data', '--include-foreign-data=kluster'],
@@ -113,7 +115,6 @@ async function copyTables(copy: Copy): Promise<string[]> {
   );
   await withTextSession(source, signal, (from) =>
     withTextSession(superuser, signal, async (to) => {
-      await to.query(withoutEventTriggers);
       await secureTables(to, tables, security);
       const refused = await distributeAgain(to, await distributionsOf(from, tables));
       const copies = refused.length === 0 ? 'distributed' : 'partitioned';
@@ -133,13 +134,7 @@ async function define(
   context.report({ doing: `copying ${section}`, done: 0, total: 0 });
   const said = await pipe(context, request, {
     dump: [`--section=${section}`],
-    // Only the dump of a database has event triggers.
-    read: [
-      '--quiet',
-      '--echo-errors',
-      ...(request.schema === null ? [`--command=${withoutEventTriggers}`] : []),
-      '--file=-',
-    ],
+    read: ['--quiet', '--echo-errors'],
     password: source.password,
     to: superuser,
     change: (definitions) => renumbered(change(definitions), request.shards),
@@ -158,22 +153,21 @@ async function createTables(copy: Copy): Promise<string[]> {
   await withTextSession(superuser, signal, (session) => dropGuardedTables(session, guard.name, signal));
   await keep({ begun: true });
   const names = await namesOf(source, request.tables, signal);
-  let guarded: readonly string[] = [];
-  const complaints = await define(copy, 'pre-data', (definitions) => {
-    const changed = withGuards(definitions, names, guard);
-    guarded = changed.guarded;
-    return changed.text;
-  });
-  const withRows = request.tables.filter(({ hasRows }) => hasRows);
+  const complaints = await define(copy, 'pre-data', (definitions) => withGuards(definitions, names, guard));
+  const withRows = await namesOf(
+    source,
+    request.tables.filter(({ hasRows }) => hasRows),
+    signal,
+  );
   const there = new Set(await namesOf(superuser, request.tables, signal));
   const own = new Set(await withTextSession(superuser, signal, (to) => guardedTables(to, guard.name)));
-  const taken = guarded.find((name) => there.has(name) && !own.has(name));
+  const taken = withRows.find((name) => there.has(name) && !own.has(name));
   if (taken !== undefined) throw new KlusterError('restored_table_exists', `${taken} is there already`);
   // Views and sequences have no guard, and an earlier attempt leaves some of them.
   const other = notes === null ? /relation .* already exists/.exec(complaints.join('\n'))?.[0] : undefined;
   if (other !== undefined) throw new KlusterError('restored_table_exists', other);
   // A view may need tables that are not restored.
-  const missing = (await namesOf(source, withRows, signal)).filter((name) => !there.has(name));
+  const missing = withRows.filter((name) => !there.has(name));
   if (missing.length > 0)
     throw new KlusterError('program_failed', `${missing.join(', ')} could not be defined`);
   return complaints;

@@ -56,7 +56,7 @@ export function copyStep(key: string, copying: Copying): Step<Services> {
     async undo(context, output) {
       if (Check(copiedItem, output) && output.error === null) return;
       const comp = await servingComputeNode(context, clusterId(copying.prepared.target));
-      await discard(context, comp, copying.item.to.database);
+      await discard(context, copying, comp);
     },
   };
 }
@@ -67,7 +67,7 @@ const operationKey = ({ jobId, path }: Context): string =>
 const noSuchDatabase = '3D000';
 
 /** Ends the load, on whichever compute node it runs, and drops its incomplete tables. */
-async function discard(context: Context, comp: ComputeNode, database: string): Promise<void> {
+async function discard(context: Context, copying: Copying, comp: ComputeNode): Promise<void> {
   const { services, signal, jobId } = context;
   for (const one of await services.catalog.readComputeNodes({ clusterId: comp.clusterId }, signal)) {
     try {
@@ -78,20 +78,33 @@ async function discard(context: Context, comp: ComputeNode, database: string): P
     }
   }
   try {
-    await onCompute(context, comp, database, (session) =>
-      dropGuardedTables(session, guardPrefix(jobId), signal),
-    );
+    await onCompute(context, comp, copying.item.to.database, async (session) => {
+      if (!(await dropGuardedTables(session, guardPrefix(jobId), signal))) return;
+      const { tables, parts, sequences } = await contentsOf(context, copying);
+      await removeUnguarded(session, [...tables, ...parts, ...sequences]);
+    });
   } catch (error) {
     if (!(error instanceof EngineSqlError && error.sqlState === noSuchDatabase)) throw error;
   }
 }
 
+/** What the temporary cluster has of the item, under the new names. */
+async function contentsOf(context: Context, { past, item }: Copying) {
+  const source = await servingComputeNode(context, past(context));
+  return onCompute(context, source, item.from.database, async (session) => {
+    await renameTables(session, item, context.signal);
+    const tables = await tablesOf(session, item.to);
+    return {
+      tables,
+      parts: await partsOf(session, tables),
+      sequences: await freeSequencesOf(session, item.to),
+    };
+  });
+}
+
 /** @returns what psql has said about definitions, with their statements and the rows that violate them */
-async function copy(
-  context: Context,
-  { prepared, past, pastShards, item }: Copying,
-  to: ComputeNode,
-): Promise<readonly string[]> {
+async function copy(context: Context, copying: Copying, to: ComputeNode): Promise<readonly string[]> {
+  const { prepared, past, pastShards, item } = copying;
   const { services, signal } = context;
   const { from: name, to: wanted } = item;
   const restored = past(context);
@@ -100,22 +113,14 @@ async function copy(
     readClusterAccounts(services, restored, signal),
     readClusterAccounts(services, to.clusterId, signal),
   ]);
-  const { tables, parts, sequences } = await onCompute(context, source, name.database, async (session) => {
-    await renameTables(session, item, signal);
-    const renamed = await tablesOf(session, wanted);
-    return {
-      tables: renamed,
-      parts: await partsOf(session, renamed),
-      sequences: await freeSequencesOf(session, wanted),
-    };
-  });
+  const { tables, parts, sequences } = await contentsOf(context, copying);
   const host = services.agents.of(to);
   const key = operationKey(context);
   const onTarget = (work: (session: SqlSession) => Promise<void>): Promise<void> =>
     onCompute(context, to, wanted.database, work);
   // After an interruption, existing tables may come from an earlier attempt of this step.
   if (!(await isKnown(host, key, signal))) {
-    await discard(context, to, wanted.database);
+    await discard(context, copying, to);
     await onTarget((session) =>
       makeWay(session, wanted, { names: [...tables, ...parts, ...sequences], owner: here.application.user }),
     );
@@ -142,10 +147,7 @@ async function copy(
     return complaints;
   } catch (error) {
     signal.throwIfAborted();
-    await discard(context, to, wanted.database);
-    // Somebody else has created something with this name meanwhile.
-    const isForeign = error instanceof KlusterError && error.kind === 'restored_table_exists';
-    if (!isForeign) await onTarget((session) => removeUnguarded(session, [...tables, ...sequences]));
+    await discard(context, copying, to);
     throw error;
   }
 }

@@ -135,7 +135,8 @@ export async function removeUnguarded(session: SqlSession, tables: readonly Tabl
     `SELECT format('DROP %s IF EXISTS %s CASCADE',
                    CASE relkind WHEN 'v' THEN 'VIEW' WHEN 'm' THEN 'MATERIALIZED VIEW' ELSE 'SEQUENCE' END, name) AS statement
        FROM json_array_elements_text($1::json) AS name JOIN pg_class ON pg_class.oid = to_regclass(name)
-      WHERE relkind IN ('v', 'm', 'S')`,
+      WHERE relkind IN ('v', 'm')
+         OR (relkind = 'S' AND NOT EXISTS (SELECT 1 FROM pg_depend WHERE refobjid = pg_class.oid AND refclassid = 'pg_class'::regclass))`,
     [JSON.stringify(tables.map(quoted))],
   );
   for (const row of rows) await session.query(textOf(row, 'statement'));
