@@ -58,6 +58,12 @@ const definitions = [
   "INSERT INTO shop.bills (state) VALUES ('new'), ('paid'), ('paid')",
   'INSERT INTO shop.lines (bill) VALUES (1)',
   "CREATE FUNCTION shop.paid() RETURNS bigint LANGUAGE sql AS $$ SELECT count(*) FROM shop.bills WHERE state = 'paid' $$",
+  'CREATE TABLE shop.units (code text PRIMARY KEY) WITH (shard = all)',
+  'CREATE TYPE shop.amount AS (value int, unit text)',
+  'CREATE TABLE shop.amounts OF shop.amount',
+  'ALTER TABLE shop.amounts ADD FOREIGN KEY (unit) REFERENCES shop.units',
+  "INSERT INTO shop.units VALUES ('kg')",
+  "INSERT INTO shop.amounts VALUES (2, 'kg')",
   'CREATE MATERIALIZED VIEW shop.totals AS SELECT shop.paid() AS v',
   'CREATE VIEW shop.everything AS SELECT count(*) AS v FROM shop.bills',
 ];
@@ -150,8 +156,18 @@ test('a partition gets no rows through its table before it is complete', async (
   expect(await query('INSERT INTO marks VALUES (9)')).toBe('23503');
 });
 
-test('a schema comes back with its sequences, keys and views', async () => {
-  expect(await installation.ended(await restore(['shop'], 'schema'))).toMatchObject({ status: 'done' });
+test('a schema comes back with its sequences, keys and views, and with mirrored and typed tables', async () => {
+  const job = await installation.ended(await restore(['shop'], 'schema'));
+  expect(job).toMatchObject({ status: 'done' });
+  expect(job.notes.join()).not.toContain('may lack definitions');
+  expect(await query('SELECT value || code AS v FROM shop.amounts JOIN shop.units ON code = unit')).toEqual([
+    '2kg',
+  ]);
+  expect(
+    await query(
+      "SELECT 'shard=all' = ANY (ftoptions) AS v FROM pg_foreign_table WHERE ftrelid = 'shop.units'::regclass",
+    ),
+  ).toEqual(['true']);
   expect(await query('TABLE shop.totals')).toEqual(['2']);
   expect(await query("INSERT INTO shop.bills (state) VALUES ('new')", 'TABLE shop.everything')).toEqual([
     '4',

@@ -16,36 +16,8 @@ export interface Guard {
   readonly roles: readonly string[];
 }
 
-const identifier = String.raw`(?:(?:"[^"]*")+|\w+)`;
-const qualified = String.raw`${identifier}\.${identifier}`;
-/** Comments, names and literals are matched too, so that no text in them is taken for a statement. */
-const tokens = new RegExp(
-  [
-    String.raw`(?<head>\nCREATE (?:UNLOGGED |FOREIGN )?TABLE (?<table>${qualified})(?: OF ${qualified})?)(?<open> \((?<close>\n\))?)?`,
-    String.raw`--[^\n]*|"[^"]*"|'[^']*'`,
-    String.raw`(?<tag>\$(?:[A-Za-z_]\w*)?\$)[^]*?\k<tag>`,
-  ].join('|'),
-  'g',
-);
-
-/**
- * Adds the guard to the statements of pg_dump that create these tables: a later statement would let writers in before it.
- * @param tables quoted as PostgreSQL quotes them
- */
-export function withGuards(definitions: string, tables: readonly string[], { name, roles }: Guard): string {
-  const condition = `SESSION_USER IN (${roles.map((role) => quoteText(role)).join(', ')})`;
-  const constraint = `CONSTRAINT ${quoteIdentifier(name)} CHECK (${condition})`;
-  const wanted = new Set(tables);
-  let [text, copied] = ['', 0];
-  for (const { 0: whole, index, groups = {} } of definitions.matchAll(tokens)) {
-    const { head, table, open, close } = groups;
-    if (head === undefined || table === undefined || !wanted.has(table)) continue;
-    const hasColumns = open !== undefined && close === undefined;
-    text += `${definitions.slice(copied, index)}${head} (${constraint}${hasColumns ? ',' : ')'}`;
-    copied = index + whole.length;
-  }
-  return text + definitions.slice(copied);
-}
+export const guardConstraint = ({ name, roles }: Guard): string =>
+  `CONSTRAINT ${quoteIdentifier(name)} CHECK (SESSION_USER IN (${roles.map((role) => quoteText(role)).join(', ')}))`;
 
 /** Tables before their partitions and children, which inherit the guard. */
 const selectGuarded = `

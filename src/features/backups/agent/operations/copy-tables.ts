@@ -5,11 +5,11 @@ import {
   dropGuardedTables,
   guardedTables,
   removeGuards,
-  withGuards,
+  guardConstraint,
   type Guard,
 } from '../../engines/restore-guard.ts';
-import { partitionShard } from '../../core/ordinary-tables.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import { hidden } from '../../../../base/core/user-values.ts';
 import { unseal } from '../../../../base/core/trust/seal.ts';
 import { pipePrograms } from '../../../../base/system/pipe-programs.ts';
 import { quoteIdentifier } from '../../../../base/engines/postgres/quote.ts';
@@ -28,6 +28,7 @@ import {
 import { distributeAgain, distributionsOf } from '../table-rows/distributed-tables.ts';
 import { restoreObjects } from '../table-rows/large-objects.ts';
 import { loadingRoleOf, withLoadingRole } from '../table-rows/loading-role.ts';
+import { fitTables, keysOf, withoutKeys } from '../table-rows/restored-definitions.ts';
 import { hideRows, rowSecurityOf, secureTables } from '../table-rows/row-security.ts';
 import { storageParametersOf } from '../table-rows/storage-parameters.ts';
 import { persistenceOf } from '../table-rows/unlogged-tables.ts';
@@ -92,7 +93,8 @@ async function copyTables(copy: Copy): Promise<string[]> {
   const { context, request, source, superuser, role } = copy;
   const { report, signal } = context;
   const { tables } = request;
-  const complaints = await createTables(copy);
+  const names = await namesOf(source, tables, signal);
+  const complaints = await createTables(copy, names);
   await copyPersistence(source, superuser, tables, signal);
   const security = await withTextSession(source, signal, (session) =>
     rowSecurityOf(session, tables, 'everywhere'),
@@ -107,11 +109,12 @@ async function copyTables(copy: Copy): Promise<string[]> {
       to: { ...request.to, ...login },
     });
   });
+  const keys = await withTextSession(superuser, signal, (session) => keysOf(session, names));
   complaints.push(
     ...(await withTextSession(source, signal, (from) =>
       withTextSession(superuser, signal, (to) => restoreObjects(from, to, request)),
     )),
-    ...(await define(copy, 'post-data')),
+    ...(await define(copy, 'post-data', (definitions) => withoutKeys(definitions, keys))),
   );
   await withTextSession(source, signal, (from) =>
     withTextSession(superuser, signal, async (to) => {
@@ -129,7 +132,7 @@ async function copyTables(copy: Copy): Promise<string[]> {
 async function define(
   { context, request, source, superuser }: Copy,
   section: 'pre-data' | 'post-data',
-  change = (definitions: string): string => definitions,
+  change: (definitions: string) => string,
 ): Promise<string[]> {
   context.report({ doing: `copying ${section}`, done: 0, total: 0 });
   const said = await pipe(context, request, {
@@ -137,7 +140,7 @@ async function define(
     read: ['--quiet', '--echo-errors'],
     password: source.password,
     to: superuser,
-    change: (definitions) => renumbered(change(definitions), request.shards),
+    change,
   });
   return said === '' ? [] : [said];
 }
@@ -146,14 +149,15 @@ async function define(
  * Creates empty tables with guards. Returns complaints.
  * @throws KlusterError restored_table_exists, program_failed
  */
-async function createTables(copy: Copy): Promise<string[]> {
+async function createTables(copy: Copy, names: readonly string[]): Promise<string[]> {
   const { context, request, source, superuser, guard } = copy;
   const { notes, keep, signal } = context;
   // An interrupted attempt may have left rows, and triggers that must not fire for the next ones.
   await withTextSession(superuser, signal, (session) => dropGuardedTables(session, guard.name, signal));
   await keep({ begun: true });
-  const names = await namesOf(source, request.tables, signal);
-  const complaints = await define(copy, 'pre-data', (definitions) => withGuards(definitions, names, guard));
+  const keys = await withTextSession(source, signal, (session) => keysOf(session, names));
+  const fitting = { tables: names, guard: guardConstraint(guard), keys, shards: request.shards };
+  const complaints = await define(copy, 'pre-data', (definitions) => fitTables(definitions, fitting));
   const withRows = await namesOf(
     source,
     request.tables.filter(({ hasRows }) => hasRows),
@@ -169,7 +173,9 @@ async function createTables(copy: Copy): Promise<string[]> {
   // A view may need tables that are not restored.
   const missing = withRows.filter((name) => !there.has(name));
   if (missing.length > 0)
-    throw new KlusterError('program_failed', `${missing.join(', ')} could not be defined`);
+    throw new KlusterError('program_failed', `${missing.join(', ')} could not be defined: ${hidden}`, {
+      userValues: [complaints.join('\n')],
+    });
   return complaints;
 }
 
@@ -231,24 +237,4 @@ async function pipe(
     user,
   };
   return pipePrograms({ ...programs, ...(change !== undefined && { change }) }, signal);
-}
-
-/** The shard option of a foreign table, as pg_dump writes it: on a separate line. */
-const shardOption = /^( {4}shard ')(\d+)(',?)$/;
-
-/** Replaces the shard numbers by those of the target cluster. */
-function renumbered(definitions: string, shards: Readonly<Record<string, string>>): string {
-  return definitions
-    .replace(partitionShard, (_all, key: string, shard: string) => {
-      const here = shard === 'all' ? shard : shards[shard];
-      return here === undefined ? `${key};` : `${key}\nWITH (shard='${here}');`;
-    })
-    .split('\n')
-    .map((line) =>
-      line.replace(shardOption, (all, before: string, number: string, after: string) => {
-        const here = shards[number];
-        return here === undefined ? all : `${before}${here}${after}`;
-      }),
-    )
-    .join('\n');
 }

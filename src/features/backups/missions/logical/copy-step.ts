@@ -148,6 +148,9 @@ async function copy(context: Context, copying: Copying, to: ComputeNode): Promis
   } catch (error) {
     signal.throwIfAborted();
     await discard(context, copying, to);
+    // Also if no table could be defined.
+    if (error instanceof KlusterError && error.kind === 'program_failed')
+      await onTarget((session) => removeUnguarded(session, [...tables, ...parts, ...sequences]));
     throw error;
   }
 }
