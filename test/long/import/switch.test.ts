@@ -1,6 +1,7 @@
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
+import { quoteText } from '../../../src/base/engines/postgres/quote.ts';
 import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import {
   closeCluster,
@@ -20,7 +21,7 @@ import {
 } from '../../../src/features/imports/engines/postgres/gate/switch.ts';
 import { readTables } from '../../../src/features/imports/engines/postgres/definitions/read-tables.ts';
 import { withSource } from '../../../src/features/imports/engines/postgres/source-connection.ts';
-import { valueOf } from '../../support/clusters/cluster-messages.ts';
+import { patiently, valueOf } from '../../support/clusters/cluster-messages.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
@@ -206,6 +207,91 @@ describe('the cut-over', () => {
     const left =
       "SELECT (SELECT count(*) FROM pg_trigger) + count(*) FROM pg_namespace WHERE nspname ~ '^kluster'";
     expect(await valueOf(await old(), left)).toBe('0');
+  });
+
+  it('refuses changes of imported rows through tables that were left out, and no others', async () => {
+    const { name, old, superuser, ...both } = await pair(
+      '',
+      `CREATE TABLE out_top (id int); CREATE TABLE out_middle () INHERITS (out_top); CREATE TABLE heir () INHERITS (out_middle);
+       CREATE TABLE out_key (id int PRIMARY KEY); CREATE TABLE holder (id int REFERENCES out_key ON DELETE CASCADE);
+       CREATE TABLE out_parts (id int REFERENCES out_key ON UPDATE CASCADE) PARTITION BY LIST (id);
+       CREATE TABLE part PARTITION OF out_parts FOR VALUES IN (1, 2); CREATE TABLE out_part PARTITION OF out_parts DEFAULT;
+       CREATE VIEW shown AS TABLE out_top;
+       CREATE TABLE out_ruled (id int); CREATE RULE onward AS ON INSERT TO out_ruled DO ALSO DELETE FROM out_top WHERE id = 1;
+       INSERT INTO out_key VALUES (1), (7); INSERT INTO heir VALUES (1); INSERT INTO holder VALUES (1); INSERT INTO out_parts VALUES (1), (7)`,
+    );
+    const isImported = (table: { readonly name: string }): boolean => !table.name.startsWith('out_');
+    const { plan } = both.sides;
+    const tables = plan.tables.filter(isImported);
+    const sides = { ...both.sides, plan: { ...plan, tables, partitionedTables: [] } };
+    const [user, boss] = [await old(), await superuser()];
+    await expect(
+      cutOver(sides, { ...steps, reached: () => expect.fail('interrupted') }, signal),
+    ).rejects.toThrow('interrupted');
+    await user.query('BEGIN; UPDATE out_top SET id = 1');
+    await expect.soft(cutOver(sides, impatient, signal)).rejects.toThrow('did not end');
+    await user.query('COMMIT');
+    await cutOver(sides, steps, signal);
+
+    await boss.query('SET session_replication_role = replica');
+    const outcomes: Readonly<Record<string, string>> = {
+      'UPDATE out_top SET id = 2': refused,
+      'DELETE FROM out_middle': refused,
+      'TRUNCATE out_top': refused,
+      'DELETE FROM shown': refused,
+      'INSERT INTO out_parts VALUES (1)': refused,
+      'UPDATE out_parts SET id = 1 WHERE id = 7': refused,
+      'UPDATE out_parts SET id = 7 WHERE id = 1': refused,
+      'TRUNCATE out_parts': refused,
+      'INSERT INTO out_top VALUES (5); UPDATE out_top SET id = 6 WHERE id = 5; TRUNCATE ONLY out_top': 'done',
+      'INSERT INTO out_parts VALUES (7); DELETE FROM out_parts WHERE id = 7': 'done',
+    };
+    const ofTriggers = {
+      'INSERT INTO out_ruled VALUES (1)': refused,
+      'DELETE FROM out_key WHERE id = 7': refused,
+    };
+    for (const [session, writes] of [
+      [user, { ...outcomes, ...ofTriggers }],
+      [boss, outcomes],
+    ] as const)
+      for (const [write, outcome] of Object.entries(writes)) {
+        expect.soft([write, await stateOf(session, `BEGIN; ${write}`)]).toEqual([write, outcome]);
+        await session.query('ROLLBACK');
+      }
+    await sides.withSource(signal, async (session) => {
+      await passSourceGate(session, name);
+      await session.query('UPDATE public.heir SET id = 3');
+    });
+    await returnToSource(sides, steps, signal);
+    expect(await valueOf(user, 'UPDATE out_top SET id = id + 1 RETURNING id')).toBe(4);
+  });
+
+  it('holds the changes of a subscription back until the return', async () => {
+    const { sides, superuser } = await pair('CREATE TABLE fed (id int PRIMARY KEY)');
+    const { hostaddr, port, user, password } = server.superuser;
+    await server.addDatabase('feeder');
+    const [feeder, boss] = [await connect({ ...server.superuser, database: 'feeder' }), await superuser()];
+    await feeder.query('CREATE TABLE fed (id int PRIMARY KEY); CREATE PUBLICATION feed FOR TABLE fed');
+    await feeder.query("SELECT pg_create_logical_replication_slot('feed', 'pgoutput')");
+    const address = `host=${hostaddr} port=${String(port)} user=${user} password=${password} dbname=feeder`;
+    await boss.query(
+      `CREATE SUBSCRIPTION feed CONNECTION ${quoteText(address)} PUBLICATION feed WITH (create_slot = false, copy_data = false)`,
+    );
+    const count = () => valueOf(boss, 'SELECT count(*)::int FROM fed');
+    await feeder.query('INSERT INTO fed VALUES (1)');
+    await expect.poll(count, patiently).toBe(1);
+    await cutOver(sides, steps, signal);
+    const workers = 'SELECT pid FROM pg_stat_subscription';
+    const worker = await valueOf(boss, workers);
+    await feeder.query('INSERT INTO fed VALUES (2)');
+    // An error ends the worker.
+    await expect
+      .poll(async () => (await valueOf(boss, workers)) !== worker || (await count()) === 2, patiently)
+      .toBe(true);
+    expect.soft(await count()).toBe(1);
+    await returnToSource(sides, steps, signal);
+    await expect.poll(count, patiently).toBe(2);
+    await boss.query('DROP SUBSCRIPTION feed');
   });
 
   it('gives up behind open and prepared transactions, and when the last changes do not arrive', async () => {

@@ -10,23 +10,26 @@ import {
 } from '../../../../../base/engines/sql.ts';
 import { GaveUp } from './attempts.ts';
 
-// Lets the source refuse writes, without a superuser. A statement trigger on each table (source-triggers.ts) takes a shared
-// advisory lock, and then reads the state. The state is a sequence, because no snapshot can show an old value of it.
+// Lets the source refuse writes, without a superuser. Triggers on each table (source-triggers.ts) take a shared
+// advisory lock, and then read the state. The state is a sequence, because no snapshot can show an old value of it.
 
 const states = { open: 1, 'cut over': 2, sealed: 3, returned: 4, removed: 5 } as const;
 export type SourceState = keyof typeof states;
 const stateNames: readonly SourceState[] = ['open', 'cut over', 'sealed', 'returned', 'removed'];
 
-/** Of the schema, and of each trigger. */
+/** Of the schema, and of each statement trigger. */
 export const gateName = (name: string): string => `${name}_gate`;
 export const gateFunction = (name: string): string => `${quoteIdentifier(gateName(name))}.refuse_write()`;
+const passOf = "pg_catalog.current_setting('kluster_import.pass', true)";
+/** A condition: the session is not one of this import. */
+export const lacksPass = (name: string): string => `${passOf} IS DISTINCT FROM ${quoteText(name)}`;
 const stateSequence = (name: string): string => `${quoteIdentifier(gateName(name))}.state`;
 
 /** All imports of a database use the same advisory lock, so that two of them cannot cut over at the same time. */
 const lockKeys = [0x6b_6c_75_73, 0x67_61_74_65] as const;
 
 /**
- * A transaction that has an id before its first write has locked rows. If it waited behind the cut-over while a writer waits
+ * A transaction that has an id before it passes the gate has locked rows. If it waited behind the cut-over while a writer waits
  * for such a row, the cut-over could never succeed under load. Only this one is refused before the decision.
  */
 function triggerBody(name: string): string {
@@ -57,7 +60,7 @@ BEGIN
     RETURN NULL;
   ELSIF state = ${String(states.sealed)} THEN
     ${refuse(moved, `Connect to the cluster. To let this old copy accept writes again: DROP SCHEMA ${gateName(name)} CASCADE`)}
-  ELSIF pg_catalog.current_setting('kluster_import.pass', true) = ${quoteText(name)} THEN
+  ELSIF ${passOf} = ${quoteText(name)} THEN
     RETURN NULL;
   END IF;
   ${refuse(moved, 'Connect to the cluster. "kluster import return" moves the writes back here.')}

@@ -1,7 +1,8 @@
 import { quoteIdentifier } from '../../../../../base/engines/postgres/quote.ts';
+import { textArray } from '../../../../../base/engines/postgres/text-array.ts';
 import { textOf, type SqlSession } from '../../../../../base/engines/sql.ts';
 import { GaveUp, inAttempts, isConflict } from './attempts.ts';
-import { gateFunction, gateName, holderText, setSourceState, sourceState } from './source-gate.ts';
+import { gateFunction, gateName, holderText, lacksPass, setSourceState, sourceState } from './source-gate.ts';
 
 /** In ms; users of a table wait at most this long behind a change of its triggers. */
 const lockMs = { first: 100, longest: 600 };
@@ -11,26 +12,63 @@ const removalMs = 120_000;
 const oids = (tables: readonly { readonly oid: number }[]): string =>
   `{${tables.map(({ oid }) => oid).join(',')}}`;
 
-async function tablesWithTrigger(session: SqlSession, name: string): Promise<readonly string[]> {
+/**
+ * PostgreSQL fires the statement triggers only of the table that a statement names, and none for a subscription. So each
+ * table with rows also has a row trigger. It needs no rights on a parent that was left out, and lets the other rows of this
+ * parent change. The statement trigger stays for TRUNCATE, and because it lets a writer wait before it locks rows.
+ */
+const rowTriggerName = (name: string): string => `${gateName(name)}_rows`;
+const triggerNames = (name: string): readonly string[] => [gateName(name), rowTriggerName(name)];
+
+function createTrigger(name: string, trigger: string, table: string): string {
+  // The function returns NULL, which would skip the row in a BEFORE trigger. The condition keeps the way back fast.
+  const firing =
+    trigger === rowTriggerName(name)
+      ? `AFTER INSERT OR UPDATE OR DELETE ON ${table} FOR EACH ROW WHEN (${lacksPass(name)})`
+      : `BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ${table} FOR EACH STATEMENT`;
+  return `CREATE TRIGGER ${quoteIdentifier(trigger)} ${firing} EXECUTE FUNCTION ${gateFunction(name)};`;
+}
+
+async function tablesWithTriggers(session: SqlSession, name: string): Promise<readonly string[]> {
   const rows = await session.rows(
-    'SELECT tgrelid::regclass::text AS name FROM pg_trigger WHERE tgname = $1',
-    [gateName(name)],
+    'SELECT DISTINCT tgrelid, tgrelid::regclass::text AS name FROM pg_trigger WHERE tgname = ANY ($1) ORDER BY tgrelid',
+    [textArray(triggerNames(name))],
   );
   return rows.map((row) => textOf(row, 'name'));
 }
 
-/** The quoted names of the tables whose trigger is missing, or would not always fire. */
+/** By the quoted name of a table: the statements for its triggers that are missing, or would not always fire. */
+async function missingGuards(
+  session: SqlSession,
+  name: string,
+  tables: readonly { readonly oid: number }[],
+): Promise<ReadonlyMap<string, string>> {
+  // A partitioned table would pass a row trigger on to partitions that were left out.
+  const rows = await session.rows(
+    `SELECT id::regclass::text AS name, wanted, tgname IS NULL AS is_missing
+       FROM unnest($1::oid[]) WITH ORDINALITY AS listed (id, place) LEFT JOIN pg_class ON pg_class.oid = id
+      CROSS JOIN LATERAL (SELECT $2::name UNION ALL SELECT $3::name WHERE relkind = 'r') AS triggers (wanted)
+       LEFT JOIN pg_trigger ON tgrelid = id AND tgname = wanted
+      WHERE tgenabled IS DISTINCT FROM 'A' ORDER BY place`,
+    [oids(tables), gateName(name), rowTriggerName(name)],
+  );
+  const statements = new Map<string, string>();
+  for (const row of rows) {
+    const [table, trigger] = [textOf(row, 'name'), textOf(row, 'wanted')];
+    const create = row['is_missing'] === true ? createTrigger(name, trigger, table) : '';
+    const enable = `ALTER TABLE ONLY ${table} ENABLE ALWAYS TRIGGER ${quoteIdentifier(trigger)};`;
+    statements.set(table, `${statements.get(table) ?? ''} ${create} ${enable}`);
+  }
+  return statements;
+}
+
+/** The quoted names of the tables with a trigger that is missing, or would not always fire. */
 export async function unguardedTables(
   session: SqlSession,
   name: string,
   tables: readonly { readonly oid: number }[],
 ): Promise<readonly string[]> {
-  const rows = await session.rows(
-    `SELECT id::regclass::text AS name FROM unnest($1::oid[]) AS id
-      WHERE NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = id AND tgname = $2 AND tgenabled = 'A')`,
-    [oids(tables), gateName(name)],
-  );
-  return rows.map((row) => textOf(row, 'name'));
+  return [...(await missingGuards(session, name, tables)).keys()];
 }
 
 /**
@@ -83,7 +121,7 @@ async function changeTables(
 }
 
 /**
- * Gives each table the trigger of the gate. Its lock waits for the table's writers, so all later ones have passed the gate.
+ * Gives each table the triggers of the gate. Their lock waits for the table's writers, so all later ones have passed the gate.
  * @throws GaveUp
  */
 export async function guardTables(
@@ -92,18 +130,8 @@ export async function guardTables(
   tables: readonly { readonly oid: number }[],
   attempt: number,
 ): Promise<void> {
-  const trigger = quoteIdentifier(gateName(name));
-  const having = new Set(await tablesWithTrigger(session, name));
-  const create = (table: string): string =>
-    `CREATE TRIGGER ${trigger} BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON ${table}
-       FOR EACH STATEMENT EXECUTE FUNCTION ${gateFunction(name)};`;
-  await changeTables(
-    session,
-    await unguardedTables(session, name, tables),
-    (table) =>
-      `${having.has(table) ? '' : create(table)} ALTER TABLE ONLY ${table} ENABLE ALWAYS TRIGGER ${trigger}`,
-    attempt,
-  );
+  const missing = await missingGuards(session, name, tables);
+  await changeTables(session, [...missing.keys()], (table) => missing.get(table) ?? '', attempt);
 }
 
 /**
@@ -122,8 +150,11 @@ export async function removeSourceGate(
     async (attempt) =>
       changeTables(
         session,
-        await tablesWithTrigger(session, name),
-        (table) => `DROP TRIGGER IF EXISTS ${gate} ON ${table}`,
+        await tablesWithTriggers(session, name),
+        (table) =>
+          triggerNames(name)
+            .map((trigger) => `DROP TRIGGER IF EXISTS ${quoteIdentifier(trigger)} ON ${table}`)
+            .join('; '),
         attempt,
       ),
   );
