@@ -1,5 +1,5 @@
 import { Client } from 'pg';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
 import { textOf } from '../../../src/base/engines/sql.ts';
 import { CatalogProbe, eventually } from '../../support/catalog/catalog-probe.ts';
@@ -121,6 +121,9 @@ async function expectCopied({ error }: JobJson, name: string): Promise<void> {
   expect(await rowsOf(`${name}_new`)).toEqual(await rowsOf(name));
 }
 
+const expectClosed = (write: string): Promise<void> =>
+  expect(client.query(write)).rejects.toMatchObject({ code: '55000' });
+
 describe('a repartition', { timeout: jobMs }, () => {
   it('fails if a partition has moved', async () => {
     const job = await repartition('moved', async () => {
@@ -170,6 +173,87 @@ describe('a repartition', { timeout: jobMs }, () => {
       ),
     );
     await expectCopied(job, 'grown');
+  });
+
+  it.for([
+    ['relabelled', 'int'],
+    ['rewritten', 'smallint'],
+  ])('copies a table that was %s before it became a partition', async ([name = '', type = '']) => {
+    await run(
+      `CREATE TABLE loaded (id int PRIMARY KEY, n ${type}) WITH (shard = ${second})`,
+      'INSERT INTO loaded SELECT i, 2 FROM generate_series(100, 120) AS i',
+    );
+    const job = await repartition(name, () =>
+      run(
+        `ALTER TABLE loaded RENAME TO ${name}_2`,
+        ...(type === 'int' ? [] : [`ALTER TABLE ${name}_2 ALTER n TYPE int USING n + id`]),
+        `UPDATE ${name} SET n = 1`,
+        `ALTER TABLE ${name} ATTACH PARTITION ${name}_2 FOR VALUES FROM (100) TO (200)`,
+        `DELETE FROM ${name} WHERE id IN (1, 101)`,
+      ),
+    );
+    await expectCopied(job, name);
+  });
+
+  it('closes a partition that comes after the others were closed', async () => {
+    const blocker = await connect();
+    onTestFinished(() => blocker.end());
+    const addLate = async (): Promise<void> => {
+      await eventually(() => expectClosed('UPDATE late SET n = n WHERE id = 1'), 60_000);
+      await run(
+        `CREATE TABLE late_2 PARTITION OF late FOR VALUES FROM (100) TO (200) WITH (shard = ${second})`,
+        'INSERT INTO late VALUES (100, 1)',
+      );
+      await blocker.query('COMMIT');
+    };
+    let adding = Promise.resolve();
+    const job = await repartition('late', async () => {
+      // The last round waits for this lock.
+      await blocker.query('BEGIN; LOCK TABLE late_new');
+      await run('UPDATE late SET n = 1');
+      adding = addLate();
+    });
+    await adding;
+    await expectCopied(job, 'late');
+    await expectClosed('INSERT INTO late VALUES (101, 1)');
+    await expectClosed('INSERT INTO late VALUES (99, 1)');
+    await installation.done('del_table_partition_source_table', {
+      cluster_id: cluster,
+      table_partition_id: job.job_id,
+    });
+  });
+
+  it('copies only whole transactions of tables that stay open, and continues their sequences', async () => {
+    await run(
+      'CREATE TABLE entry (id serial, side int, PRIMARY KEY (id, side)) PARTITION BY LIST (side)',
+      `CREATE TABLE entry_1 PARTITION OF entry FOR VALUES IN (1) WITH (shard = ${first})`,
+      `CREATE TABLE entry_2 PARTITION OF entry FOR VALUES IN (-1) WITH (shard = ${second})`,
+      `CREATE TABLE entry_new (id serial, side int, PRIMARY KEY (id, side)) WITH (shard = ${first})`,
+    );
+    const state = { isOver: false };
+    const writers = [1, 2, 3].map(async () => {
+      const writer = await connect();
+      onTestFinished(() => writer.end());
+      while (!state.isOver)
+        await writer.query(
+          "WITH one AS (SELECT nextval('entry_id_seq') AS id) INSERT INTO entry SELECT id, side FROM one, unnest('{1,-1}'::int[]) AS side",
+        );
+    });
+    const copying = installation
+      .done('repartition_tables', {
+        src_cluster_id: cluster,
+        dst_cluster_id: cluster,
+        repartition_tables: 'postgres.public.entry=>postgres.public.entry_new',
+        keep_src_open: '1',
+      })
+      .finally(() => {
+        state.isOver = true;
+      });
+    await Promise.all([copying, ...writers]);
+    const halves = await client.query('SELECT id FROM entry_new GROUP BY id HAVING count(*) <> 2');
+    expect.soft(halves.rows).toEqual([]);
+    const next = await client.query("SELECT nextval('entry_new_id_seq') > max(id) AS is_new FROM entry_new");
+    expect(next.rows).toEqual([{ is_new: true }]);
   });
 
   it('lets work on indexes wait', async () => {

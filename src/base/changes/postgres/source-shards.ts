@@ -2,10 +2,13 @@ import { KlusterError } from '../../core/errors/kluster-error.ts';
 import { GtidSet } from '../../core/gtid-set.ts';
 import type { HostPort } from '../../core/model.ts';
 import { sleep } from '../../core/timing.ts';
+import { SourceChanged } from '../../engines/faults.ts';
 import { numberOf, textOf, type SqlSession } from '../../engines/sql.ts';
 import type { CopyNotes } from '../copy-notes.ts';
 
 const branchesMs = 600_000;
+/** A commit may wait for acknowledgements. */
+const commitMs = 20_000;
 const pollMs = 200;
 
 /**
@@ -67,6 +70,19 @@ export class SourceShards {
     );
     // Each number is followed by that of its thread.
     return GtidSet.parse((owned ?? '').replaceAll(/#\d+/g, '')).union(GtidSet.parse(executed ?? ''));
+  }
+
+  /**
+   * Waits until all that a snapshot of this session can contain counts as executed, so that readers of the logs pass it on.
+   * @throws SourceChanged
+   */
+  async untilSnapshotIsLogged(shard: number, signal: AbortSignal): Promise<void> {
+    const visible = await this.mayBeVisible(shard);
+    const deadline = performance.now() + commitMs;
+    while (!(await this.executed(shard)).contains(visible)) {
+      if (performance.now() > deadline) throw new SourceChanged(`shard ${String(shard)} does not commit`);
+      await sleep(pollMs, signal);
+    }
   }
 
   /** The position in the binary logs from which changes must be applied to rows that are read afterwards. */

@@ -25,16 +25,47 @@ export const anyFence = 'kluster_moved_[0-9]+';
 const triggerOf = (mark: string, index: number, change: string): string =>
   `${mark}_${String(index)}_${change.toLowerCase()}`;
 
+const keyOf = ({ database, table }: TableName, change: string): string => `${database}\0${table}\0${change}`;
+
+interface FenceTrigger extends TableName {
+  readonly name: string;
+  readonly index: number;
+  readonly change: string;
+}
+
+async function triggersOf(session: SqlSession, mark: string): Promise<readonly FenceTrigger[]> {
+  const rows = await session.rows(
+    `SELECT TRIGGER_SCHEMA AS db, EVENT_OBJECT_TABLE AS tab, TRIGGER_NAME AS name, EVENT_MANIPULATION AS event
+       FROM information_schema.TRIGGERS WHERE TRIGGER_NAME REGEXP ?`,
+    [`^${mark}_[0-9]+_(insert|update|delete)$`],
+  );
+  return rows.map((row) => ({
+    database: textOf(row, 'db'),
+    table: textOf(row, 'tab'),
+    name: textOf(row, 'name'),
+    index: Number(textOf(row, 'name').split('_').at(-2)),
+    change: textOf(row, 'event'),
+  }));
+}
+
 /**
- * Blocks all writes to these tables with an error message. They can still be read and dropped.
+ * Blocks all writes to these tables with an error message. They can still be read and dropped. It can be repeated, also
+ * with more tables: those that are closed are not touched, so they are never open in between.
  * @param mark identifies the reason, in lower case
  * @returns the client that blocks this; null if the tables are closed
  */
 export async function closeForWriting(
   session: SqlSession,
-  tables: readonly ClosedTable[],
+  wanted: readonly ClosedTable[],
   mark: string,
 ): Promise<string | null> {
+  const existing = await triggersOf(session, mark);
+  const having = new Set(existing.map((one) => keyOf(one, one.change)));
+  const openChanges = (table: TableName): readonly string[] =>
+    changes.filter((change) => !having.has(keyOf(table, change)));
+  const tables = wanted.filter((table) => openChanges(table).length > 0);
+  if (tables.length === 0) return null;
+  const firstFree = existing.reduce((free, { index }) => Math.max(free, index + 1), 0);
   await session.query(`SET SESSION lock_wait_timeout = ${String(patience)}`);
   try {
     await session.query(`LOCK TABLES ${tables.map((table) => `${quoteTable(table)} WRITE`).join(', ')}`);
@@ -45,9 +76,8 @@ export async function closeForWriting(
   try {
     await trustingDefinitions(session, async () => {
       for (const [index, table] of tables.entries()) {
-        for (const change of changes) {
-          const name = `${quoteIdentifier(table.database)}.${quoteIdentifier(triggerOf(mark, index, change))}`;
-          await session.query(`DROP TRIGGER IF EXISTS ${name}`);
+        for (const change of openChanges(table)) {
+          const name = `${quoteIdentifier(table.database)}.${quoteIdentifier(triggerOf(mark, firstFree + index, change))}`;
           const message = quoteText(table.message.slice(0, messageCharacters));
           await session.query(
             `CREATE TRIGGER ${name} BEFORE ${change} ON ${quoteTable(table)} FOR EACH ROW SIGNAL SQLSTATE '${sqlState}' SET MESSAGE_TEXT = ${message}`,
@@ -88,14 +118,8 @@ export async function closedTables(session: SqlSession, mark: string): Promise<r
 
 /** Can be repeated. */
 export async function openForWriting(session: SqlSession, mark: string): Promise<void> {
-  const rows = await session.rows(
-    'SELECT TRIGGER_SCHEMA AS db, TRIGGER_NAME AS name FROM information_schema.TRIGGERS WHERE TRIGGER_NAME REGEXP ?',
-    [`^${mark}_[0-9]+_(insert|update|delete)$`],
-  );
-  for (const row of rows)
-    await session.query(
-      `DROP TRIGGER IF EXISTS ${quoteIdentifier(textOf(row, 'db'))}.${quoteIdentifier(textOf(row, 'name'))}`,
-    );
+  for (const { database, name } of await triggersOf(session, mark))
+    await session.query(`DROP TRIGGER IF EXISTS ${quoteIdentifier(database)}.${quoteIdentifier(name)}`);
 }
 
 const unfinishedPrefix = 'unfinished_';

@@ -38,7 +38,7 @@ export const copyRowsOperation = defineOperation({
      * continuing from `notes`.
      */
     until: Type.Union([Type.Record(Type.String(), Type.String()), Type.Null()]),
-    /** Whether the source is closed for writes; then the number of rows must be equal. */
+    /** Whether the source is closed for writes. Only agents of earlier versions need it. */
     isClosed: Type.Boolean(),
     notes: Type.Union([RepartitionNotes, Type.Null()]),
   }),
@@ -68,7 +68,6 @@ export const copyRowsOperation = defineOperation({
           });
           if (request.until === null) await copy.copy();
           else await copy.finish();
-          if (request.isClosed) await copy.close();
           return copy.notes;
         }),
       ),

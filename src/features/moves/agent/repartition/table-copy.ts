@@ -61,6 +61,7 @@ export class TableCopy {
   readonly #replacer: RowReplacer;
   readonly #follower: Follower<ChangedRows<LoggedPart>, unknown>;
   #notes: RepartitionNotes;
+  #readsSnapshot = false;
 
   private constructor(
     options: TableCopyOptions,
@@ -95,6 +96,8 @@ export class TableCopy {
     });
     this.#replacer = new RowReplacer(this.#writers, places, async (statements) => {
       if (statements.length > 0) await this.#checkDefinitions(statements);
+      // The logs are ahead of a snapshot, so a later attempt must read these changes again.
+      if (this.#readsSnapshot) return;
       this.#notes = { ...this.#notes, applied: changes.position };
       await this.#keep();
     });
@@ -113,19 +116,27 @@ export class TableCopy {
       if (writer === undefined) throw new TypeError('nobody writes');
       tables.push(copiedTable(there, await require(writer, to)));
     }
-    const notes = withParts(
-      await withShards(options.notes ?? noNotes, new SourceShards(source), signal),
-      tables,
-    );
-    // Stored before the first row is read.
-    await options.keep(notes);
-    const parts: SourcePart[] = [];
-    for (const table of tables) {
-      for (const part of table.from.parts) {
-        const number = notes.parts.findIndex(({ name }) => name === nameOf(part));
-        parts.push(await SourcePart.open(source, table, { ...part, number, at: shardOf(part, notes) }));
-      }
+    const earlier = await withShards(options.notes ?? noNotes, new SourceShards(source), signal);
+    let notes = withParts(earlier, tables);
+    const known = await openParts(source, tables, notes, (number) => number < earlier.parts.length);
+    if (options.notes !== null && notes.parts.length > earlier.parts.length) {
+      // Before a table became a partition, it may have had another name, shard or layout. All its rows are copied
+      // afterwards, so the logs up to now are read without it.
+      const without = new TableCopy(options, {
+        tables,
+        parts: known,
+        places: await RowPlaces.open(source, known),
+        notes: { ...notes, parts: notes.parts.slice(0, earlier.parts.length) },
+      });
+      await without.#follower.round(without.#lag('following changes'));
+      notes = { ...notes, applied: without.#notes.applied };
     }
+    // Stored before the first row of a part is read.
+    await options.keep(notes);
+    const parts = [
+      ...known,
+      ...(await openParts(source, tables, notes, (number) => number >= earlier.parts.length)),
+    ];
     return new TableCopy(options, { tables, parts, places: await RowPlaces.open(source, parts), notes });
   }
 
@@ -139,7 +150,10 @@ export class TableCopy {
     await this.#follower.catchUp(this.#lag('copying the last changes'));
   }
 
-  /** Copies and compares the partitions that were added since `copy`, and applies the last changes, up to `until`. */
+  /**
+   * Copies and compares the partitions that were added since `copy`, and applies the last changes, at least up to `until`.
+   * @throws KlusterError copied_rows_differ
+   */
   async finish(): Promise<void> {
     const late = this.#parts.filter((part) => {
       const { copied, isCompared = copied === 'all' } = this.#noted(part);
@@ -147,15 +161,34 @@ export class TableCopy {
     });
     if (late.length > 0) await this.#complete(late);
     await this.#follower.toEnd(idleMs, this.#lag('copying the last changes'));
+    await this.#endAtSnapshot();
     // The catalog changes later than the shards, and sometimes without any statement in their logs.
     await this.#checkDefinitions([]);
+    for (const target of this.#targets.values()) await target.advanceSequences();
   }
 
   /**
-   * Call it when the source and the target no longer change.
-   * @throws KlusterError copied_rows_differ
+   * Other rounds read each row at another moment, so the target can have parts of transactions. This one reads from one
+   * snapshot of all shards, and replaces all rows that have changed up to it, and some more.
    */
-  async close(): Promise<void> {
+  async #endAtSnapshot(): Promise<void> {
+    const { source, signal } = this.#options;
+    // An error is better than snapshots of different moments. The first extensions lack the setting.
+    await source.query(
+      "SELECT set_config(name, 'on', false) FROM pg_settings WHERE name = 'kluster.consistent_reads'",
+    );
+    await source.query('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY');
+    this.#readsSnapshot = true;
+    // A cluster with one shard takes the snapshot only with the first statement there.
+    await this.#parts[0]?.digests.next(null, 1);
+    const shards = new SourceShards(source);
+    for (const id of Object.keys(this.#notes.applied)) await shards.untilSnapshotIsLogged(Number(id), signal);
+    await this.#follower.round(this.#lag('copying the last changes'));
+    await this.#compareCounts();
+    await source.query('COMMIT');
+  }
+
+  async #compareCounts(): Promise<void> {
     for (const table of this.#tables) {
       const target = targetOf(this.#targets, table);
       const parts = this.#parts.filter((part) => part.table === table);
@@ -167,7 +200,6 @@ export class TableCopy {
           'copied_rows_differ',
           `${table.to.schema}.${table.to.name} has ${String(there)} rows instead of ${String(rows)}`,
         );
-      await target.advanceSequences();
     }
   }
 
@@ -237,7 +269,8 @@ export class TableCopy {
     for (const { from, to } of this.#tables)
       now.push(copiedTable(await require(this.#options.source, from), to));
     const { parts } = withParts(this.#notes, now);
-    if (parts.length > this.#notes.parts.length) throw new SourceChanged('a partition was added');
+    const opened = new Set(this.#tables.flatMap(({ from }) => from.parts.map((part) => nameOf(part))));
+    if (parts.some(({ name }) => !opened.has(name))) throw new SourceChanged('a partition was added');
     const overflows = new Map(
       now.flatMap(({ from }) => from.parts.map((part) => [nameOf(part), part.overflows])),
     );
@@ -248,6 +281,23 @@ export class TableCopy {
   #keep(): Promise<void> {
     return this.#options.keep(this.#notes);
   }
+}
+
+async function openParts(
+  source: SqlSession,
+  tables: readonly CopiedTable[],
+  notes: RepartitionNotes,
+  isWanted: (number: number) => boolean,
+): Promise<readonly SourcePart[]> {
+  const parts: SourcePart[] = [];
+  for (const table of tables) {
+    for (const part of table.from.parts) {
+      const number = notes.parts.findIndex(({ name }) => name === nameOf(part));
+      if (isWanted(number))
+        parts.push(await SourcePart.open(source, table, { ...part, number, at: shardOf(part, notes) }));
+    }
+  }
+  return parts;
 }
 
 async function require(session: SqlSession, name: TableName): Promise<TableShape> {

@@ -1,6 +1,8 @@
 import type { Static } from 'typebox';
+import { Check } from 'typebox/value';
 import { CopyNotes } from '../../../../base/changes/copy-notes.ts';
 import { runOperation } from '../../../../base/client/agent-operation.ts';
+import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { clusterId } from '../../../../base/core/ids.ts';
 import type { Json } from '../../../../base/core/json.ts';
 import { numberOf, textOf } from '../../../../base/engines/sql.ts';
@@ -10,6 +12,7 @@ import { readClusterAccounts } from '../../../../control/missions/nodes/accounts
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import type { RepartitionPrepared } from './prepared.ts';
 import { onSide, servingComps } from '../../../../control/missions/clusters/database-session.ts';
+import { closeAddedParts } from './source-steps.ts';
 import { emptyTarget } from './target-steps.ts';
 
 /** In ms; long enough for very large tables. */
@@ -32,9 +35,15 @@ export function copyTables(prepared: RepartitionPrepared): Step<Services> {
   };
 }
 
+/** Each further one is for partitions that were added during the one before. */
+const passes = ['follow', ...Array.from({ length: 9 }, (_, index) => `follow-${String(index + 2)}`)];
+
 /**
  * Replicates the changes since the copy, up to the last transaction on each shard that could change the old
  * tables.
+ *
+ * A partition that a pass finds may have been added after the others were closed. So only a pass that finds none is the
+ * last. The agent keeps the result of each pass, so a repeated step decides in the same way.
  */
 export function followToEnd(prepared: RepartitionPrepared, isClosed: boolean): Step<Services> {
   return {
@@ -44,19 +53,35 @@ export function followToEnd(prepared: RepartitionPrepared, isClosed: boolean): S
     weight: 2,
     deadlineMs,
     async run(context) {
-      const { services, signal } = context;
-      const until = await onSide(services, prepared.from, signal, async (session) => {
-        const rows = await session.rows(
-          'SELECT shard.id, executed[1] AS gtids FROM kluster.shards() AS shard, kluster.query_on_shard(shard.id, $1) AS executed',
-          ['SELECT @@GLOBAL.gtid_executed'],
-        );
-        return Object.fromEntries(rows.map((row) => [String(numberOf(row, 'id')), textOf(row, 'gtids')]));
-      });
-      const notes = context.outputOf(copyPath, CopyNotes);
-      return copy(context, prepared, { name: 'follow', until, isClosed, notes });
+      let notes = context.outputOf(copyPath, CopyNotes);
+      for (const name of passes) {
+        const until = await positionsOf(context, prepared);
+        const result = await copy(context, prepared, { name, until, isClosed, notes });
+        if (!Check(CopyNotes, result)) throw new TypeError('a copy has ended without notes');
+        if (!isClosed || result.parts.length === notes.parts.length) return result;
+        notes = result;
+        await closeAddedParts(context, prepared);
+      }
+      throw new KlusterError('copied_table_changed', 'the old tables get new partitions again and again');
     },
-    undo: (context) => end(context, prepared, 'follow'),
+    async undo(context) {
+      for (const name of passes) await end(context, prepared, name);
+    },
   };
+}
+
+/** The transactions that have ended on each shard. */
+function positionsOf(
+  { services, signal }: Context,
+  { from }: RepartitionPrepared,
+): Promise<Readonly<Record<string, string>>> {
+  return onSide(services, from, signal, async (session) => {
+    const rows = await session.rows(
+      'SELECT shard.id, executed[1] AS gtids FROM kluster.shards() AS shard, kluster.query_on_shard(shard.id, $1) AS executed',
+      ['SELECT @@GLOBAL.gtid_executed'],
+    );
+    return Object.fromEntries(rows.map((row) => [String(numberOf(row, 'id')), textOf(row, 'gtids')]));
+  });
 }
 
 interface Copying {

@@ -2,7 +2,6 @@ import Type from 'typebox';
 import { KlusterError, violationsError } from '../../../../base/core/errors/kluster-error.ts';
 import { clusterId, jobId } from '../../../../base/core/ids.ts';
 import { identifier } from '../../../../base/core/parameters/fields.ts';
-import { closedTables, fenceOf } from '../../../../base/engines/mysql/write-fence.ts';
 import { readTableShape } from '../../../../base/engines/postgres/table-shape.ts';
 import { defineMission } from '../../../../control/jobs/mission.ts';
 import { pointOfNoReturn, serial, type Step } from '../../../../control/jobs/plan.ts';
@@ -10,7 +9,7 @@ import type { Services } from '../../../../control/jobs/services.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { tableName, type TableName } from './prepared.ts';
 import { onSide } from '../../../../control/missions/clusters/database-session.ts';
-import { shardsOf } from './source-steps.ts';
+import { openParts } from './source-steps.ts';
 import { quoted } from './table-rules.ts';
 
 const code = 70_517;
@@ -106,26 +105,15 @@ function dropTables(former: Prepared): Step<Services> {
 async function drop(context: Context, { job, cluster, ...former }: Prepared): Promise<void> {
   const { signal } = context;
   const side = { cluster, database: former.database };
-  const closed = new Set<string>();
-  for (const now of await shardsOf(context, cluster)) {
-    const here = await now.access.mysql(now.primary, signal, (session) =>
-      closedTables(session, fenceOf(job)),
+  const [open] = await openParts(context, job, side, former.tables);
+  if (open !== undefined)
+    throw new KlusterError(
+      'copied_table_changed',
+      `${open} is open for writes, so it may have rows that the new table lacks. Check and drop it yourself`,
     );
-    for (const { database, table } of here) closed.add(`${database}.${table}`);
-  }
   await onSide(context.services, side, signal, async (session) => {
     const there: TableName[] = [];
-    for (const table of former.tables) {
-      const shape = await readTableShape(session, table);
-      if (shape === null) continue;
-      const open = shape.parts.find((part) => !closed.has(`${part.database}.${part.table}`));
-      if (open !== undefined)
-        throw new KlusterError(
-          'copied_table_changed',
-          `${open.database}.${open.table} is open for writes, so it may have rows that the new table lacks. Check and drop it yourself`,
-        );
-      there.push(table);
-    }
+    for (const table of former.tables) if ((await readTableShape(session, table)) !== null) there.push(table);
     if (there.length === 0) return;
     await session.query(`DROP TABLE ${there.map(quoted).join(', ')}`, { timeoutMs: dropMs });
   });

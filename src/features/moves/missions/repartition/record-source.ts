@@ -4,7 +4,7 @@ import type { Step } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import type { RepartitionParas } from './parameters.ts';
 import type { RepartitionPrepared } from './prepared.ts';
-import { unmarkSource } from './source-steps.ts';
+import { openParts, unmarkSource } from './source-steps.ts';
 
 const dayMs = 86_400_000;
 const defaultDays = 7;
@@ -23,9 +23,16 @@ export function recordSource(
     async run(context) {
       const { services, signal, jobId } = context;
       const { catalog } = services;
+      const oldTables = tables.map((table) => table.from);
+      // These stay open, so that the drop of the old tables refuses to delete their rows.
+      const late = await openParts(context, jobId, from, oldTables);
+      if (late.length > 0)
+        await context.note(
+          `partitions were added after the last changes were copied. They accept writes, and the new tables lack their rows: ${late.join(', ')}`,
+        );
       await unmarkSource(context, from.cluster);
       const dropAt = drops ? Date.now() + days * dayMs : null;
-      const info = { database: from.database, tables: tables.map((table) => table.from), dropAt };
+      const info = { database: from.database, tables: oldTables, dropAt };
       const former = { job: jobId, clusterId: clusterId(from.cluster), info };
       const memo = dropAt === null ? keptMemo : `dropped at ${new Date(dropAt).toISOString()}`;
       await catalog.database.write((sql) => catalog.formerTables.insert(sql, former, memo), signal);

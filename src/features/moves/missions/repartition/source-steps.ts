@@ -5,6 +5,7 @@ import { sleep, doubledDelayMs } from '../../../../base/core/timing.ts';
 import { holdingDefinitions } from '../../../../base/engines/postgres/mirrored-tables.ts';
 import { readTableShape } from '../../../../base/engines/postgres/table-shape.ts';
 import {
+  closedTables,
   closeForWriting,
   fenceOf,
   markUnfinished,
@@ -17,7 +18,7 @@ import type { Services } from '../../../../control/jobs/services.ts';
 import { readClusterAccounts } from '../../../../control/missions/nodes/accounts.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { readShard, type ShardNow } from '../../../../control/missions/nodes/shard-now.ts';
-import type { RepartitionPrepared } from './prepared.ts';
+import type { RepartitionPrepared, TableName } from './prepared.ts';
 import { onSide, servingComps } from '../../../../control/missions/clusters/database-session.ts';
 
 const deadlineMs = 7_200_000;
@@ -32,19 +33,56 @@ export function closeSource(prepared: RepartitionPrepared): Step<Services> {
     title: 'close the old tables for writes',
     deadlineMs,
     async run(context) {
-      const { signal } = context;
-      const deadline = performance.now() + busyMs;
-      for (let attempts = 1; ; attempts += 1) {
-        const busy = await closeOnce(context, prepared);
-        if (busy === null) return null;
-        await openSource(context, prepared);
-        if (performance.now() > deadline) throw new KlusterError('copied_table_busy', busy);
-        await context.note(`the old tables are still in use: ${busy}`);
-        await sleep(doubledDelayMs(pauses, attempts), signal);
-      }
+      await closeWhenFree(context, prepared, () => openSource(context, prepared));
+      return null;
     },
     undo: (context) => openSource(context, prepared),
   };
+}
+
+/** Closes the partitions that were added since `closeSource`. The others stay closed, because their last changes are copied. */
+export function closeAddedParts(context: Context, prepared: RepartitionPrepared): Promise<void> {
+  return closeWhenFree(context, prepared, () => Promise.resolve());
+}
+
+/** @throws KlusterError copied_table_busy */
+async function closeWhenFree(
+  context: Context,
+  prepared: RepartitionPrepared,
+  beforeWait: () => Promise<void>,
+): Promise<void> {
+  const deadline = performance.now() + busyMs;
+  for (let attempts = 1; ; attempts += 1) {
+    const busy = await closeOnce(context, prepared);
+    if (busy === null) return;
+    await beforeWait();
+    if (performance.now() > deadline) throw new KlusterError('copied_table_busy', busy);
+    await context.note(`the old tables are still in use: ${busy}`);
+    await sleep(doubledDelayMs(pauses, attempts), context.signal);
+  }
+}
+
+/** The partitions of these tables that the job has not closed, as `database.table` in MySQL. */
+export async function openParts(
+  context: Context,
+  job: number,
+  side: RepartitionPrepared['from'],
+  tables: readonly TableName[],
+): Promise<readonly string[]> {
+  const { services, signal } = context;
+  const open = new Set<string>();
+  await onSide(services, side, signal, async (session) => {
+    for (const name of tables)
+      for (const { database, table } of (await readTableShape(session, name))?.parts ?? [])
+        open.add(`${database}.${table}`);
+  });
+  for (const now of await shardsOf(context, side.cluster)) {
+    const here = await now.access.mysql(now.primary, signal, (session) =>
+      closedTables(session, fenceOf(job)),
+    );
+    for (const { database, table } of here) open.delete(`${database}.${table}`);
+  }
+  return [...open];
 }
 
 /** All shards of a cluster with their primaries. */
