@@ -217,10 +217,15 @@ describe('a repartition', { timeout: jobMs }, () => {
     await expectCopied(job, 'late');
     await expectClosed('INSERT INTO late VALUES (101, 1)');
     await expectClosed('INSERT INTO late VALUES (99, 1)');
-    await installation.done('del_table_partition_source_table', {
-      cluster_id: cluster,
-      table_partition_id: job.job_id,
-    });
+    const drop = { cluster_id: cluster, table_partition_id: job.job_id };
+    await run('CREATE TABLE late_3 PARTITION OF late DEFAULT');
+    const dropping = await installation.submit('del_table_partition_source_table', drop);
+    await eventually(async () => {
+      const { steps } = await installation.client.job(dropping);
+      expect(steps.map(({ reason }) => reason).join()).toContain('late_3 is open for writes');
+    }, 60_000);
+    await run('DROP TABLE late_3');
+    expect((await installation.ended(dropping, 60_000)).error).toBeNull();
   });
 
   it('copies only whole transactions of tables that stay open, and continues their sequences', async () => {
