@@ -33,6 +33,7 @@ test.for(seeds)(
         disturbed: 0.35,
         jobs,
         restores,
+        copiesTables: true,
         hasStandby: hasStandby(seed),
         locale: seed % 2 === 0 ? '' : "LOCALE_PROVIDER icu ICU_LOCALE 'en-US'",
         log,

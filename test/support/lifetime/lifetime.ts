@@ -15,6 +15,7 @@ import { runJob } from './jobs.ts';
 import { Life, type Moment, type Plan } from './life.ts';
 import { oddDatabase, oddRole } from './names.ts';
 import { nameOf } from './tables.ts';
+import { expectTextCopy } from './text-copy.ts';
 import { connect, Twins } from './twins.ts';
 
 export interface Lifetime extends Plan {
@@ -22,6 +23,8 @@ export interface Lifetime extends Plan {
   readonly actions?: readonly ActionName[];
   readonly jobs: number;
   readonly restores: number;
+  /** Whether its last state is also copied by `logical_restore` and `logical_backup`. */
+  readonly copiesTables?: boolean;
   /** Whether the cluster keeps a standby cluster, which must equal it after each job. */
   readonly hasStandby?: boolean;
   /** Options of CREATE DATABASE. */
@@ -86,6 +89,7 @@ export class Lifetimes {
     const restores = moments.slice(0, lifetime.restores).map((moment) => this.#restore(life, moment));
     await Promise.allSettled(restores);
     await Promise.all(restores);
+    if (lifetime.copiesTables === true) await this.#copyTables(life, lifetime);
     await this.#deleteCluster(cluster);
     return { jobs: life.jobs, commits: life.writer.committed };
   }
@@ -112,6 +116,32 @@ export class Lifetimes {
     const paras = { src_cluster_id: cluster, dst_cluster_id: target, restore_time: time };
     await runJob(this.#installation, { jobType: 'cluster_restore', paras });
     await this.#expectIndependent(target, life, content, `the restore to the moment ${name}`);
+    await this.#deleteCluster(target);
+  }
+
+  async #copyTables(life: Life, lifetime: Lifetime): Promise<void> {
+    const { cluster, plan } = life;
+    const { time, content } = life.moments.at(-1) ?? expect.fail('no moment');
+    plan.log('logical_restore');
+    const target = await this.#createCluster({ ha_mode: 'no_rep', nodes: '1', shards: '2', comps: '2' });
+    const [address = expect.fail('there is no compute node')] = await this.#addresses(target);
+    await administer(address, [createDatabase(lifetime), `CREATE ROLE ${quoteIdentifier(oddRole)}`]);
+    const paras = {
+      src_cluster_id: cluster,
+      dst_cluster_id: target,
+      restore_type: 'db',
+      db_table: quoteIdentifier(oddDatabase),
+      restore_time: time,
+    };
+    const { steps } = await runJob(this.#installation, { jobType: 'logical_restore', paras });
+    expect(steps.find(({ path }) => path.endsWith('/copy_1'))?.output).toMatchObject({ complaints: [] });
+    await this.#expectIndependent(target, life, content, 'the restored tables');
+    plan.log('logical_backup');
+    await administer(address, [
+      `DROP DATABASE ${quoteIdentifier(oddDatabase)} WITH (FORCE)`,
+      createDatabase(lifetime),
+    ]);
+    await expectTextCopy(this.#installation, cluster, address, content);
     await this.#deleteCluster(target);
   }
 
