@@ -62,6 +62,12 @@ export const expandPrepared = Type.Object({
 
 export type ExpandPrepared = Static<typeof expandPrepared>;
 
+/** The names of all tables that a move adds to its shards begin with this. */
+export const movePrefix = (job: number): string => `m${String(job)}_`;
+
+/** The table that stores how far a move, or its way back, has copied changes. */
+export const positionTable = (job: number, way: '' | 'back_'): string => `${movePrefix(job)}${way}position`;
+
 /** A move of tables, or a split, that had not ended at the restored time. */
 export const PastMove = Type.Object({
   job: Type.Integer(),

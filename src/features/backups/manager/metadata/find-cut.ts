@@ -22,12 +22,12 @@ import type { Cut, CutShard } from '../../missions/restore/past-of-cluster.ts';
 import { planLogs, type PlannedLogs } from './plan-logs.ts';
 
 /** In µs; the part of the logs that is compared. */
-const tailUs = 60_000_000;
+export const tailUs = 60_000_000;
 /**
  * In µs; maximum difference between the clocks of two shards plus the time between the prepares of two
  * branches.
  */
-const marginUs = 10_000_000;
+export const marginUs = 10_000_000;
 
 export interface CutWish {
   readonly cluster: string;

@@ -8,6 +8,7 @@ import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { parseBranchName } from '../../../../base/core/global-transaction.ts';
 import { clusterId } from '../../../../base/core/ids.ts';
 import { quoteIdentifier } from '../../../../base/engines/mysql/session/quote.ts';
+import { requireFittingDefinitions } from './check-definitions.ts';
 import { decidedThen, findCut, planCut } from './find-cut.ts';
 import { checkMetadataLogs } from './plan-logs.ts';
 import { CutShard, RestoredLogs } from '../../missions/restore/past-of-cluster.ts';
@@ -81,8 +82,12 @@ export const readPast = defineOperation({
       const decidedRecently = await decidedThen(session, planned);
       await replayAhead(server, until + clockDifferenceUs, signal);
       const later = await readSequences(session, clusterId(cluster.id));
+      const found = await findCut(session, planned, decidedRecently, signal);
+      const restored = { metadata: request, cluster, definitions, planned, ends: found.cut.ends };
+      // A standby repeats the work of its primary cluster, in an order of its own.
+      if (!wasStandby) await requireFittingDefinitions(session, restored, signal);
       return {
-        ...(await findCut(session, planned, decidedRecently, signal)),
+        ...found,
         commits: named.filter(({ transaction }) => decided.has(transaction)).map(({ name }) => name),
         definitions: { ...definitions, sequences: furthest(definitions.sequences, later) },
         versions: planned.shards.map(({ version }) => version),

@@ -65,7 +65,7 @@ export async function readTail(
  * The part of a step that was committed after `from`. Pieces are read completely, so it may include older
  * transactions.
  */
-function laterPart(step: ReplayStep, from: number): readonly ReplayStep[] {
+export function laterPart(step: ReplayStep, from: number): readonly ReplayStep[] {
   const later = step.log.pieces
     .filter(({ committedAt }) => committedAt >= from)
     .reduce((sum, { gtids }) => sum.union(gtids), GtidSet.empty)

@@ -4,7 +4,12 @@ import {
   oldTablesDatabase,
   type TableName,
 } from '../../../../base/engines/mysql/user-tables.ts';
-import type { ExpandPrepared, MovingTable } from '../../../../control/catalog/moves/move-plan.ts';
+import {
+  movePrefix,
+  positionTable,
+  type ExpandPrepared,
+  type MovingTable,
+} from '../../../../control/catalog/moves/move-plan.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { readShard, type ShardNow } from '../../../../control/missions/nodes/shard-now.ts';
 import type { Following } from './follower.ts';
@@ -44,11 +49,10 @@ const longestName = 64;
 
 /** Prefixes of the names of tables and operations of a move, on both shards. */
 function namesOf(job: number) {
-  const prefix = `m${String(job)}`;
-  const short = (index: number): string => `${prefix}_${String(index + 1)}`;
-  const stream = (way: string): Stream => ({
+  const short = (index: number): string => `${movePrefix(job)}${String(index + 1)}`;
+  const stream = (way: '' | 'back_'): Stream => ({
     operation: `follow-${way}${String(job)}`,
-    position: { database: copiesDatabase, table: `${prefix}_${way}position` },
+    position: { database: copiesDatabase, table: positionTable(job, way) },
   });
   return {
     copy: (index: number): TableName => ({ database: copiesDatabase, table: short(index) }),
