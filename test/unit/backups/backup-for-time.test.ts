@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { backupForTime } from '../../../src/features/backups/core/backup-for-time.ts';
+import { backupForTime, imageAfter } from '../../../src/features/backups/core/backup-for-time.ts';
 
 const backup = (hour: number, series: string, error: string | null, storage = 'place') => ({
   takenAt: new Date(Date.UTC(2026, 11, 17, hour)),
@@ -23,4 +23,19 @@ test('after a failed test restore it begins with an older backup whose logs lead
   expect(backupForTime(others, at(3))).toBe(others[0]);
   const elsewhere = [backup(2, '', 'damaged', 'another'), older];
   expect(backupForTime(elsewhere, at(3))).toBe(elsewhere[0]);
+});
+
+test('the image after a time is not an older one that the next backup has taken over', () => {
+  const image = (shardId: number, hour: number) => {
+    const takenAt = new Date(at(hour) / 1000).toISOString();
+    return { shardId, name: '', folder: '', image: String(hour), takenAt, bytes: 0, newBytes: 0 };
+  };
+  const backups = [
+    { images: [image(1, 5), image(2, 5)] },
+    { images: [image(1, 1), image(2, 3)] },
+    { images: [image(1, 1), image(2, 1)] },
+  ];
+  expect(imageAfter(backups, 1, at(2))?.backup).toBe(backups[0]);
+  expect(imageAfter(backups, 2, at(2))?.backup).toBe(backups[1]);
+  expect(imageAfter(backups, 1, at(6))).toBeUndefined();
 });

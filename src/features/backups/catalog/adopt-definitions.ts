@@ -5,6 +5,7 @@ import type { ClusterId } from '../../../base/core/ids.ts';
 import { quoteIdentifier } from '../../../base/engines/mysql/session/quote.ts';
 import { numberOf, textOf, type SqlSession } from '../../../base/engines/sql.ts';
 import type { Catalog } from '../../../control/catalog/catalog.ts';
+import type { Sql } from '../../../control/catalog/database/sql.ts';
 import { definitionLogTable, initialDefinition } from '../../../control/catalog/logs/cluster-logs.ts';
 import { metadataPurpose } from '../../../control/catalog/compute-access.ts';
 import { clusterScope, type Credential } from '../../../control/catalog/trust/credentials.ts';
@@ -73,6 +74,17 @@ export async function adoptDefinitions(
     await session.query('COMMIT');
     return newest === undefined ? 0 : numberOf(newest, 'id');
   }, signal);
+}
+
+/** The tables and databases whose adopted intents no compute node has undone or completed yet. */
+export function adoptedIntents(sql: Sql, cluster: ClusterId): Promise<readonly string[]> {
+  return sql.rows(
+    `SELECT DISTINCT COALESCE(NULLIF(CONCAT_WS('.', intent.guard_database, intent.guard_table), ''), 'a database') AS place, shard.name
+       FROM kluster_all_ddl_intents AS intent JOIN shards AS shard ON shard.id = intent.shard_id
+      WHERE intent.cluster_id = ? AND intent.comp_id = ? LIMIT ${String(shownNames)}`,
+    [cluster, nobody],
+    (row) => `${textOf(row, 'place')} on ${textOf(row, 'name')}`,
+  );
 }
 
 /** Compute nodes of version 1.0 would stop at the first entry. */

@@ -1,3 +1,4 @@
+import type { BackupImage } from '../../../base/core/backups/description.ts';
 import type { BackupSeries } from '../../../base/core/backups/folders.ts';
 
 interface OneBackup extends Pick<BackupSeries, 'series'> {
@@ -24,4 +25,20 @@ export function backupForTime<Backup extends OneBackup>(
     ({ series, storage }) => series === newest?.series && storage === newest.storage,
   );
   return sameLogs.find(({ trial }) => trial === null || trial.error === '') ?? newest;
+}
+
+/**
+ * The first image of a shard, or of the metadata, after a time. The next backup may have an older one: it can share the image
+ * of the metadata, and a move adds only that of its new shard.
+ * @param backups of one cluster, newest first
+ * @param until in µs since 1970
+ */
+export function imageAfter<Backup extends { readonly images: readonly BackupImage[] }>(
+  backups: readonly Backup[],
+  shard: number,
+  until: number,
+): { readonly backup: Backup; readonly image: BackupImage } | undefined {
+  return backups
+    .flatMap((backup) => backup.images.map((image) => ({ backup, image })))
+    .findLast(({ image }) => image.shardId === shard && Date.parse(image.takenAt) * 1000 > until);
 }

@@ -5,7 +5,7 @@ import { errorText, KlusterError } from '../../../../base/core/errors/kluster-er
 import { GtidSet } from '../../../../base/core/gtid-set.ts';
 import type { PastServer } from '../../agent/operations/past-server.ts';
 import type { BackupPlace } from '../../core/operations.ts';
-import type { RestoredLogs } from '../../missions/restore/past-of-cluster.ts';
+import type { CutShard, RestoredLogs } from '../../missions/restore/past-of-cluster.ts';
 import { ImageStore } from '../../vault/image/image-store.ts';
 import { LogStore } from '../../vault/logs/log-store.ts';
 import { planReplay, requireReachable, type ReplayPlan } from '../../vault/logs/replay-plan.ts';
@@ -34,7 +34,11 @@ export interface PlannedLogs {
 }
 
 /** @throws KlusterError restore_time_unreachable when the logs do not reach the restored time */
-export async function planLogs(logs: RestoredLogs, wish: Wish, signal: AbortSignal): Promise<PlannedLogs> {
+export async function planLogs(
+  logs: Omit<CutShard, 'shard'>,
+  wish: Wish,
+  signal: AbortSignal,
+): Promise<PlannedLogs> {
   const { until, withPlace } = wish;
   return withPlace(logs.place, async (place) => {
     const { version, gtids, takenAt } = await new ImageStore(place).manifest(logs.image, signal);
@@ -48,9 +52,13 @@ export async function planLogs(logs: RestoredLogs, wish: Wish, signal: AbortSign
     if (reaches >= until) return planned;
     const restored = plan.steps.reduce((sum, step) => sum.union(step.gtids), from);
     requireStored({ missing: GtidSet.parse(logs.executed ?? '').subtract(restored), reaches, until }, place);
-    if (logs.next === undefined) return planned;
     const doubt = (why: string): string =>
       `the transactions of ${place.folder} after ${restoreTimeText(reaches)} may be missing: ${why}`;
+    if (logs.isComplete === true) return planned;
+    if (logs.next === undefined)
+      return logs.executed === undefined
+        ? { ...planned, doubt: doubt('neither the shard nor a later backup can tell whether it had any') }
+        : planned;
     try {
       const lacking = (await gtidsOf(logs.next, wish, signal)).subtract(restored);
       if (lacking.isEmpty) return planned;

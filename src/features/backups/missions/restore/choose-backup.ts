@@ -38,8 +38,6 @@ interface Chosen {
   readonly until: number;
   readonly backup: Backup;
   readonly oldest: Backup;
-  /** The first backup after the time, if the logs of `backup` end there. */
-  readonly next: Backup | undefined;
 }
 
 /**
@@ -59,7 +57,5 @@ export async function backupFor(
     ]);
   const backups = await catalog.database.read((sql) => catalog.backups.list(sql, source));
   const backup = chooseBackup(backups, source, until);
-  const later = backups.findLast(({ takenAt }) => takenAt.getTime() * 1000 > until);
-  const hasSameLogs = later?.storage === backup.storage && later.series === backup.series;
-  return { until, backup, oldest: backups.at(-1) ?? backup, next: hasSameLogs ? undefined : later };
+  return { until, backup, oldest: backups.at(-1) ?? backup };
 }

@@ -1,5 +1,6 @@
 import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { clusterId, computeNodeId, shardId } from '../../../../base/core/ids.ts';
+import { sleep, until } from '../../../../base/core/timing.ts';
 import { parallel, serial, type Group, type Step } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import {
@@ -17,10 +18,16 @@ import {
   updateComputeNodes,
   type NamedComp,
 } from '../../../../control/missions/clusters/update-compute-nodes.ts';
+import { adoptedIntents } from '../../catalog/adopt-definitions.ts';
 import { onlyIf, placementOf } from './placement.ts';
 import type { RestorePrepared } from './prepared.ts';
 
 const setDeadlineMs = 60_000;
+/** In ms, for each of the 30 attempts after the point of no return; an undo can rebuild a large table. */
+const undoMs = 600_000;
+const undoPollMs = 500;
+/** In ms; most undos take less, also if the first attempt fails. */
+const usualUndoMs = 30_000;
 
 /**
  * Waits until the compute nodes have applied the definitions. One that does not answer applies them before it
@@ -44,6 +51,34 @@ function followStep({ id, name }: NamedComp): Step<Services> {
         if (!(error instanceof KlusterError) || error.kind !== 'engine_sql') throw error;
         await context.note(`${name} applies the DDL when it answers: ${errorText(error)}`);
       }
+      return null;
+    },
+  };
+}
+
+/** Until a compute node has undone the DDL that was running at the restored time, its tables do not fit their definitions. */
+export function awaitUndo({ target }: RestorePrepared): Step<Services> {
+  const goal = 'a compute node to undo or complete the DDL that was running at the restored time';
+  return {
+    kind: 'step',
+    key: 'undo_ddl',
+    title: 'wait until unfinished DDL is undone',
+    deadlineMs: undoMs + setDeadlineMs,
+    async run(context) {
+      const { services, signal } = context;
+      let noteAt = context.attempt === 1 ? performance.now() + usualUndoMs : Infinity;
+      await until(signal, undoMs, goal, async () => {
+        const { database } = services.catalog;
+        const left = await database.read((sql) => adoptedIntents(sql, clusterId(target.id)), signal);
+        if (left.length === 0) return true;
+        const state = `it has changed ${left.join(', ')}. If an attempt fails, the log of the compute node has the reason`;
+        if (performance.now() >= noteAt) {
+          noteAt = Infinity;
+          await context.note(`waiting for ${goal}: ${state}`);
+        }
+        await sleep(undoPollMs, signal);
+        return state;
+      });
       return null;
     },
   };

@@ -1,6 +1,7 @@
 import type { Static } from 'typebox';
 import Value from 'typebox/value';
 import { adoptDefinitions } from '../../catalog/adopt-definitions.ts';
+import { imageAfter } from '../../core/backup-for-time.ts';
 import { runOperation } from '../../../../base/client/agent-operation.ts';
 import type { BackupImage } from '../../../../base/core/backups/description.ts';
 import { restoreTimeText } from '../../../../base/core/backups/restore-time.ts';
@@ -34,9 +35,10 @@ async function logsOf(
   prepared: RestorePrepared,
   { shardId: shard, folder, image }: BackupImage,
 ): Promise<JsonObject> {
-  const { storage, next } = prepared;
-  const { operations: host } = context.services.metadata;
-  const { behind = [] } = context.outputOf(stepPaths.archive, Awaited) ?? {};
+  const { storage, source, until } = prepared;
+  const { catalog, metadata } = context.services;
+  const { operations: host } = metadata;
+  const { behind = [], complete = [] } = context.outputOf(stepPaths.archive, Awaited) ?? {};
   const executed = behind.find((one) => one.folder === folder)?.executed;
   const stored = {
     place: await sealedPlace(context, host, { storage, folder, keyOf: keyOf(prepared) }),
@@ -45,8 +47,12 @@ async function logsOf(
   // Only this step may refuse the time. Later ones can follow the point of no return.
   if (context.path !== stepPaths.cut) return stored;
   const logs = { ...stored, ...(executed !== undefined && { executed }) };
-  const later = next?.images.find((one) => one.shardId === shard);
-  if (next === undefined || later === undefined) return logs;
+  if (complete.includes(folder)) return logs;
+  // Read now, because a backup may have ended while the job has waited.
+  const backups = await catalog.database.read((sql) => catalog.backups.list(sql, source.id), context.signal);
+  const found = imageAfter(backups, shard, until);
+  if (found === undefined) return logs;
+  const { backup: next, image: later } = found;
   const order = {
     storage: next.storage,
     folder: later.folder,

@@ -21,7 +21,7 @@ import {
 import { awaitArchive, latestRestorable } from './archive-step.ts';
 import { backupFor, restoreCode, restoreViolation as violation } from './choose-backup.ts';
 import { fetchStep, serveSteps, takeOutStep } from './data-steps.ts';
-import { followDefinitions, mirrorToSpare, setSpareAside } from './definition-steps.ts';
+import { awaitUndo, followDefinitions, mirrorToSpare, setSpareAside } from './definition-steps.ts';
 import { requireEmptyTarget } from './empty-target.ts';
 import { clearDatabases, clearShards } from './leftover-steps.ts';
 import { cutStep, defineStep, endInDoubtStep } from './metadata-steps.ts';
@@ -90,6 +90,7 @@ export const clusterRestore = defineMission<Services>()({
       pointOfNoReturn,
       defineStep(prepared),
       followDefinitions(prepared),
+      ...(prepared.awaitsUndo === true ? [awaitUndo(prepared)] : []),
       ...mirrorToSpare(prepared),
       updateComputeNodes(prepared.comps),
       ...(prepared.clearsDatabases === true ? [clearDatabases(prepared)] : []),
@@ -128,7 +129,7 @@ function rulesOf({ catalog }: Services, paras: ClusterRestoreParas): ShapeRules 
 
 async function prepareRestore(context: Context, paras: ClusterRestoreParas): Promise<RestorePrepared> {
   const { services, signal } = context;
-  const { until, backup, oldest, next } = await backupFor(services, paras);
+  const { until, backup, oldest } = await backupFor(services, paras);
   const whole = await requireWholeCluster(services, rulesOf(services, paras), signal);
   const { cluster, comps } = whole;
   const metadata = backup.images.find(({ shardId }) => shardId === 0);
@@ -155,10 +156,8 @@ async function prepareRestore(context: Context, paras: ClusterRestoreParas): Pro
     until,
     earliest: oldest.takenAt.getTime() * 1000,
     images: [...images],
-    ...(next !== undefined && {
-      next: { storage: next.storage, isEncrypted: next.isEncrypted, images: [...next.images] },
-    }),
     clearsDatabases: true,
+    awaitsUndo: true,
     shards,
     spare: whole.shards.slice(shards.length).map(({ id }) => id),
     metadata,

@@ -10,7 +10,7 @@ export const RestoredLogs = Type.Object({
   ...StoredImage.properties,
   /** All transactions that the server has committed; only if its logs could not be stored in time. */
   executed: Type.Optional(Type.String()),
-  /** Its image in the next backup; only if the logs have gone to another place from then on. */
+  /** Its first image after the restored time; only if the server has not confirmed that its logs are stored. */
   next: Type.Optional(StoredImage),
 });
 export type RestoredLogs = Static<typeof RestoredLogs>;

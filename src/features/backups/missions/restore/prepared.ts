@@ -19,12 +19,10 @@ export const restorePrepared = Type.Object({
   earliest: Type.Optional(Type.Integer()),
   /** Of all shards that the cluster may have had at that time, by their ids. Absent in jobs of earlier versions. */
   images: Type.Optional(Type.Array(BackupImage)),
-  /** The next backup, if it has begun another series or is in another storage. */
-  next: Type.Optional(
-    Type.Object({ storage: Type.String(), isEncrypted: Type.Boolean(), images: Type.Array(BackupImage) }),
-  ),
   /** Absent in jobs of earlier versions, whose plans lack this step. */
   clearsDatabases: Type.Optional(Type.Boolean()),
+  /** Likewise. */
+  awaitsUndo: Type.Optional(Type.Boolean()),
   /** Each target shard that may get data, with the image that it gets if all are needed: see `placement.ts`. */
   shards: Type.Array(Type.Object({ ...named.properties, image: BackupImage })),
   /** Target shards without data. */
