@@ -125,3 +125,13 @@ test('a restore that has waited for its time does not replace rows that its targ
   });
   expect(await query(used, 'SELECT id FROM early')).toEqual([{ id: 1 }]);
 });
+
+test('the encryption can be changed while a former storage is broken', async () => {
+  await backUp('last');
+  const paras = { cluster_id: String(source), enable_backup_encrypt: '1' };
+  const { status, notes } = await withoutDirectory(vaults.former, async () =>
+    installation.ended(await installation.submit('update_backup_encrypt', paras), 90_000),
+  );
+  expect(status).toBe('done');
+  expect(notes.join()).toContain('the backups in former keep their former key');
+});

@@ -1,5 +1,7 @@
 import Type from 'typebox';
 import { newBackupKey } from '../../../../control/catalog/backups/backup-keys.ts';
+import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import { groupBy } from '../../../../base/core/group-by.ts';
 import { clusterId } from '../../../../base/core/ids.ts';
 import { flag, identifier } from '../../../../base/core/parameters/fields.ts';
 import { backupLock } from '../../../../base/core/backups/lock.ts';
@@ -75,6 +77,9 @@ function setStep(paras: UpdateEncryptionParas): Step<Services> {
   };
 }
 
+const isOfStorage = (error: unknown): boolean =>
+  error instanceof KlusterError && (error.kind === 'vault_unreachable' || error.kind === 'vault_refused');
+
 /** From now on the backup storages can be read only with the new key. */
 function tellStep({ cluster_id: id }: UpdateEncryptionParas): Step<Services> {
   return {
@@ -86,7 +91,17 @@ function tellStep({ cluster_id: id }: UpdateEncryptionParas): Step<Services> {
     async run(context) {
       const { database, backups } = context.services.catalog;
       const known = await database.read((sql) => backups.list(sql, id), context.signal);
-      await describeBackups(context, known);
+      for (const [storage, stored] of groupBy(known, (backup) => backup.storage)) {
+        try {
+          await describeBackups(context, stored);
+        } catch (error) {
+          // A former storage may be lost for good, which must not keep the others from getting the key.
+          if (storage === known[0]?.storage || !isOfStorage(error)) throw error;
+          await context.note(
+            `the backups in ${storage} keep their former key: ${errorText(error)}. Repeat this job when the storage works`,
+          );
+        }
+      }
       return null;
     },
   };
