@@ -100,8 +100,11 @@ const restore = async (time: string): Promise<JobJson> =>
 /** @returns the time that the refusal suggests */
 async function expectRefused(time: string): Promise<string> {
   const { status, error, steps } = await restore(time);
-  expect({ status, kind: error?.kind }).toEqual({ status: 'failed', kind: 'restore_time_unreachable' });
-  expect(steps.find(({ path }) => path.endsWith('/take_out'))?.state).toBe('pending');
+  expect({ status, kind: error?.kind }, error?.message).toEqual({
+    status: 'failed',
+    kind: 'restore_time_unreachable',
+  });
+  expect(steps.find(({ path }) => path.endsWith('/take_out'))?.state).toBe('skipped');
   return /choose ([-\d]+ [:.\d]*\d)/.exec(error?.message ?? '')?.[1] ?? expect.fail(error?.message);
 }
 
@@ -262,8 +265,8 @@ test('a time after a switch is refused if the last rows are not in the logs of t
   expect(await query(target, 'SELECT id FROM moved ORDER BY id')).toEqual([{ id: 1 }, { id: 2 }]);
 });
 
-test('with equal clocks, the time just before a DROP TABLE is restored', async () => {
-  expect(await restore(times.beforeDrop)).toMatchObject({ status: 'done', notes: [] });
+test('with equal clocks, a time just before a DROP TABLE and the deletion of the cluster is restored', async () => {
+  expect(await restore(times.beforeDrop)).toMatchObject({ error: null, status: 'done', notes: [] });
   expect(await query(target, 'SELECT id FROM doomed')).toEqual([{ id: 1 }]);
 });
 

@@ -2,7 +2,6 @@ import type { Static } from 'typebox';
 import Value from 'typebox/value';
 import { restoreTimeText } from '../../../../base/core/backups/restore-time.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
-import { GtidSet } from '../../../../base/core/gtid-set.ts';
 import { quoteIdentifier } from '../../../../base/engines/mysql/session/quote.ts';
 import { copiesDatabase, oldTablesDatabase } from '../../../../base/engines/mysql/user-tables.ts';
 import { numberOf, textOf, type SqlSession } from '../../../../base/engines/sql.ts';
@@ -10,13 +9,10 @@ import type { ClusterDefinitions } from '../../../../control/catalog/logs/defini
 import { expandPrepared, movePrefix, positionTable } from '../../../../control/catalog/moves/move-plan.ts';
 import { bracketsOf, misfitAt, type Bracket, type LoggedSwitch } from '../../core/definitions-cut.ts';
 import type { Cut, RestoredLogs } from '../../missions/restore/past-of-cluster.ts';
-import { ImageStore } from '../../vault/image/image-store.ts';
-import { LogStore } from '../../vault/logs/log-store.ts';
-import { readEvents, type EventReader } from '../../vault/logs/read-events.ts';
-import { planReplay } from '../../vault/logs/replay-plan.ts';
-import { marginUs, tailUs, type CutWish, type PlannedCut } from './find-cut.ts';
+import { marginUs, tailUs, type PlannedCut } from './find-cut.ts';
 import { LoggedDefinitions } from './logged-definitions.ts';
 import { LoggedWork } from './logged-work.ts';
+import { readAround } from './read-around.ts';
 
 interface Restored {
   readonly metadata: RestoredLogs;
@@ -76,31 +72,6 @@ export async function requireFittingDefinitions(
     'restore_time_unreachable',
     `at ${restoreTimeText(wish.until)}, the binary logs in ${folder} and those of the metadata disagree about ${subject}, because their clocks differed or their last commits are not stored: choose ${restoreTimeText(misfit.fitsAt)}`,
   );
-}
-
-/**
- * Reads the logs up to a little after the restored time. Damage in the earlier ones fails their replay, and damage in the later
- * ones must not prevent the restore.
- * @returns the time of the image
- */
-function readAround(
-  { place, image, from }: RestoredLogs & { readonly from: number },
-  wish: CutWish,
-  reader: EventReader,
-  signal: AbortSignal,
-): Promise<number> {
-  const until = wish.until + tailUs;
-  return wish.withPlace(place, async (opened) => {
-    const store = new LogStore(opened);
-    const { gtids, takenAt } = await new ImageStore(opened).manifest(image, signal);
-    const { steps } = planReplay(await store.history(signal), { from: GtidSet.parse(gtids), until });
-    try {
-      await readEvents(store, { steps, from, until }, reader, signal);
-    } catch (error) {
-      if (!(error instanceof KlusterError) || error.kind !== 'backup_damaged') throw error;
-    }
-    return Date.parse(takenAt) * 1000;
-  });
 }
 
 /** @param commits the times of entries of the DDL log, by their tokens */

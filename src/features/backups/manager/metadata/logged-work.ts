@@ -9,7 +9,7 @@ import type { EventReader } from '../../vault/logs/read-events.ts';
 
 const moveDatabases: readonly string[] = [copiesDatabase, oldTablesDatabase];
 
-/** Finds DDL, and the rows that moves have copied, in the logs of a shard. */
+/** Finds DDL, and the rows that moves have copied, in the logs of a server. */
 export class LoggedWork implements EventReader {
   /** Moves do not work with compressed logs. */
   readonly unpacks = false;

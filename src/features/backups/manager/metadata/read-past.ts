@@ -1,5 +1,6 @@
 import Type from 'typebox';
 import { defineOperation } from '../../../../agent/operations/operation.ts';
+import { commitLogTable } from '../../../../control/catalog/logs/cluster-logs.ts';
 import { decidedToCommit } from '../../../../control/catalog/logs/commit-log.ts';
 import { metadataDatabaseName } from '../../../../control/catalog/database/database.ts';
 import { furthest, readDefinitions, readSequences } from '../../../../control/catalog/logs/definitions.ts';
@@ -10,7 +11,9 @@ import { clusterId } from '../../../../base/core/ids.ts';
 import { quoteIdentifier } from '../../../../base/engines/mysql/session/quote.ts';
 import { requireFittingDefinitions } from './check-definitions.ts';
 import { decidedThen, findCut, planCut } from './find-cut.ts';
+import { LoggedWork } from './logged-work.ts';
 import { checkMetadataLogs } from './plan-logs.ts';
+import { readAround } from './read-around.ts';
 import { CutShard, RestoredLogs } from '../../missions/restore/past-of-cluster.ts';
 import {
   imagesInUse,
@@ -28,11 +31,23 @@ const clockDifferenceUs = 60_000_000;
 
 /**
  * Replays logs after the restored time as far as they exist. They may be damaged or missing, which must not
- * prevent the restore.
+ * prevent the restore. It stops before a deletion of the cluster, which drops the decisions.
  */
-async function replayAhead(server: PastServer, until: number, signal: AbortSignal): Promise<void> {
+async function replayAhead(
+  server: PastServer,
+  {
+    until,
+    cluster,
+    ...logs
+  }: RestoredLogs & { readonly until: number; readonly cluster: { readonly name: string } },
+  signal: AbortSignal,
+): Promise<void> {
   try {
-    await server.replayUntil(until);
+    const statements = new LoggedWork(undefined, []);
+    await readAround({ ...logs, from: until }, { until, withPlace: server.withPlace }, statements, signal);
+    const table = quoteIdentifier(commitLogTable(cluster.name));
+    const drop = statements.work.find(({ text }) => text.startsWith('DROP TABLE') && text.includes(table));
+    await server.replayUntil(drop === undefined ? until + clockDifferenceUs : drop.at - 1);
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof KlusterError)) throw error;
@@ -80,7 +95,7 @@ export const readPast = defineOperation({
         shards.length === 0 ? [] : imagesInUse(shards, await readPastShards(session, cluster.id), moves);
       const planned = await planCut({ cluster: cluster.name, shards: used, until, withPlace }, signal);
       const decidedRecently = await decidedThen(session, planned);
-      await replayAhead(server, until + clockDifferenceUs, signal);
+      await replayAhead(server, request, signal);
       const later = await readSequences(session, clusterId(cluster.id));
       const found = await findCut(session, planned, decidedRecently, signal);
       const restored = { metadata: request, cluster, definitions, planned, ends: found.cut.ends };
