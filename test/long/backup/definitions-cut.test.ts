@@ -67,6 +67,7 @@ const times = {
   afterCreate: '',
   afterRow: '',
   afterBackup: '',
+  afterLastRow: '',
   end: '',
 };
 
@@ -176,6 +177,8 @@ async function makeHistory(first: number, second: number): Promise<void> {
   await backUp();
   times.afterBackup = await timeAfterCommits();
   await query(source, 'INSERT INTO late VALUES (2)');
+  times.afterLastRow = await timeAfterCommits();
+  await query(source, 'DROP TABLE mirrored');
   times.end = await timeAfterCommits();
 }
 
@@ -249,8 +252,8 @@ test('a time is refused whose table is not in the stored logs of its shard', asy
 });
 
 test('a time is refused whose DROP TABLE is not in the stored logs of the metadata', async () => {
-  await suffer('metadata', { storedUntil: micros(times.beforeDrop) });
-  await expectRefused(times.beforeAlter);
+  await suffer('metadata', { storedUntil: micros(times.afterLastRow) });
+  await expectRefused(times.end);
 });
 
 test('a time after a switch is refused if the clock of the new shard leaves out the last rows', async () => {
@@ -294,7 +297,7 @@ test('the next backup of the same series shows that logs had stalled', async () 
 
 test('logs whose end nothing confirms give a note', async () => {
   await suffer('first', { storedUntil: micros(times.afterBackup) });
-  const { status, notes } = await restore(times.end);
+  const { status, notes } = await restore(times.afterLastRow);
   expect(status).toBe('done');
   expect(notes.join()).toMatch(new RegExp(`${folders.first} after .* may be missing`));
 });
