@@ -78,10 +78,16 @@ export interface Bracket {
 
 /**
  * An ALTER TABLE names its own mark in a comment of the statement; its undo also names the former mark of the table. The copy of a
- * template's table has the mark of its original before its own.
+ * template's table has the mark of its original before its own, and the defaults of a new table may contain any text.
  */
-const markIn = (text: string): string | undefined =>
-  (/\/\* (kluster \d+\.\d+) \*\//.exec(text) ?? [...text.matchAll(/'(kluster \d+\.\d+)'/g)].at(-1))?.[1];
+function markIn(text: string): string | undefined {
+  const named = /\/\* (kluster \d+\.\d+) \*\//.exec(text);
+  const written = [...text.matchAll(/'(kluster \d+\.\d+)'/g)].at(-1);
+  return (text.startsWith('CREATE TABLE ') ? (written ?? named) : (named ?? written))?.[1];
+}
+/** The manager also drops accounts, triggers and its own tables, without an intent. */
+const dropsData = (text: string): boolean =>
+  /^DROP (?:TABLE|DATABASE) IF EXISTS `(?!kunlun_sysdb`|mysql_innodb_cluster_metadata`)/.test(text);
 const tokenOf = (mark: string): string => mark.slice('kluster '.length, mark.indexOf('.'));
 /** The statement before the real change of a table. */
 const onlyMarks = (text: string, mark: string): boolean => text.includes(`${mark} */ COMMENT '${mark}'`);
@@ -94,15 +100,16 @@ const isCommitted = ({ committed, forgotten }: LoggedIntent): boolean =>
 
 export function bracketsOf(history: DefinitionHistory, shard: ShardHistory): readonly Bracket[] {
   const intents = history.intents.filter((intent) => intent.shard === shard.shard);
-  // Intents can share a mark. Its statements follow the first one.
-  const byMark = new Map(intents.toReversed().map((intent) => [intent.mark, intent]));
+  // Intents can share a mark. Its statements follow the first one, which is found last if it is older than the logs.
+  const older = intents.filter(({ stored }) => stored === -Infinity);
+  const byMark = new Map([...intents.toReversed(), ...older].map((intent) => [intent.mark, intent]));
   const statements = shard.work
     .filter(({ isOfMove }) => !isOfMove)
     .map((one): Statement => {
       const mark = markIn(one.text);
       return { ...one, mark, intent: mark === undefined ? undefined : byMark.get(mark) };
     });
-  const closing = closingWork(intents, statements, shard.from);
+  const closing = closingWork(intents, statements, { from: shard.from, end: history.end });
   const unexplained = statements.filter((one) => one.intent === undefined && !closing.has(one));
   const found = [
     ...ofMarks([...byMark.values()], statements, shard.knownFrom),
@@ -149,7 +156,7 @@ function ofMarks(
 function closingWork(
   intents: readonly LoggedIntent[],
   statements: readonly Statement[],
-  from: number,
+  { from, end }: { readonly from: number; readonly end: number },
 ): ReadonlyMap<Statement, Found> {
   const found = new Map<Statement, Found>();
   // The last one first, because the work of an earlier one may be in the image.
@@ -160,12 +167,17 @@ function closingWork(
     if (text === null || forgotten < from) continue;
     // An earlier table of this name was dropped before this one was created.
     const begun = committed < Infinity ? committed : stored;
-    const first = statements.findLastIndex(({ intent: own }) =>
-      isUndone ? own === intent : own !== undefined && endOf(own) <= begun,
+    const first = statements.findLastIndex(({ intent: own, mark, at }) =>
+      isUndone ? own === intent : mark !== undefined && (own === undefined ? at : endOf(own)) <= begun,
     );
     if (isUndone && first === -1) continue;
-    const done = statements.find((one, at) => at > first && !found.has(one) && one.text.startsWith(text));
+    const same = statements.filter((one, at) => at > first && !found.has(one) && one.text.startsWith(text));
     const after = isUndone ? stored : committed;
+    // The same text may be the work of others. An open transaction has done none, unless the logs lack its commit.
+    const done =
+      after === Infinity
+        ? same.find(({ at }) => at > end)
+        : (same.find(({ at }) => after <= at && at <= forgotten) ?? same[0]);
     if (done !== undefined) found.set(done, { subject, at: restoredAt(done), after, before: forgotten });
   }
   return found;
@@ -179,7 +191,7 @@ function afterMetadata(
 ): readonly Found[] {
   const mayUndo = intents.some(({ forgotten, undo }) => undo !== null && forgotten === Infinity);
   const needsIntent = ({ mark, text }: Statement): boolean =>
-    mark === undefined ? !mayUndo && text.startsWith('DROP ') : !tokens.has(tokenOf(mark));
+    mark === undefined ? !mayUndo && dropsData(text) : !tokens.has(tokenOf(mark));
   return statements
     .filter((one) => one.at > end && needsIntent(one))
     .map((one) => ({ subject: 'a table', at: restoredAt(one), after: Infinity, before: Infinity }));
@@ -196,8 +208,9 @@ function ofSwitch(move: LoggedSwitch, { shard, work, end, knownFrom }: ShardHist
   // A move that begins again drops its position too.
   const copied = work.findLastIndex((one) => one.position === position);
   const ending = work.findIndex(({ text }, at) => at > copied && text.startsWith(texts.ending));
+  // After the switch, TRUNCATE and other DDL give tables this name too.
   const times = (ending === -1 ? work : work.slice(0, ending))
-    .filter((one) => one.position === position || one.text.includes(texts.naming))
+    .filter((one) => one.position === position || (one.isOfMove && one.text.includes(texts.naming)))
     .map(restoredAt);
   // The new shard is not idle after a switch, because the move drops its position.
   const isLost = ending === -1 && committed > knownFrom && end < committed;

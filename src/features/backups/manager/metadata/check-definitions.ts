@@ -1,7 +1,7 @@
 import type { Static } from 'typebox';
 import Value from 'typebox/value';
 import { restoreTimeText } from '../../../../base/core/backups/restore-time.ts';
-import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { quoteIdentifier } from '../../../../base/engines/mysql/session/quote.ts';
 import { copiesDatabase, oldTablesDatabase } from '../../../../base/engines/mysql/user-tables.ts';
 import { numberOf, textOf, type SqlSession } from '../../../../base/engines/sql.ts';
@@ -25,9 +25,24 @@ interface Restored {
 /**
  * Checks that each shard is restored with the DDL and the moves that the definitions expect of it.
  * @param session on the metadata of a little later than the restored time, if they exist
+ * @returns why this could not be checked. A server can replay logs that Kluster cannot read, so they must not prevent the restore
  * @throws KlusterError restore_time_unreachable
  */
 export async function requireFittingDefinitions(
+  session: SqlSession,
+  restored: Restored,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  try {
+    await compare(session, restored, signal);
+    return [];
+  } catch (error) {
+    if (!(error instanceof KlusterError) || error.kind !== 'binary_log_unreadable') throw error;
+    return [`it was not checked whether the shards fit the definitions: ${errorText(error)}`];
+  }
+}
+
+async function compare(
   session: SqlSession,
   { metadata, cluster, definitions, planned, ends }: Restored,
   signal: AbortSignal,
@@ -57,10 +72,12 @@ export async function requireFittingDefinitions(
     const read = new LoggedWork(ends.find((one) => one.shard === shard.shard)?.before, positions);
     await readAround(shard, wish, read, signal);
     const begin = Math.max(shard.from, shard.imageAt);
+    // Logs without a gap that go on after the restored time have everything before it.
+    const isComplete = shard.isComplete === true || shard.plan.reaches > wish.until + marginUs;
     const known = {
       from: begin,
       end: read.end,
-      knownFrom: shard.isComplete === true ? Infinity : begin + marginUs,
+      knownFrom: isComplete ? Infinity : begin + marginUs,
     };
     brackets.push(bracketsOf(history, { shard: shard.shard, work: read.work, ...known }));
   }

@@ -36,7 +36,7 @@ type Row = readonly (string | null)[];
 /** Finds the intents of a cluster and the commits of its DDL in the logs of the metadata server. */
 export class LoggedDefinitions implements EventReader {
   readonly unpacks = true;
-  /** The time of the entries of each token. */
+  /** The time of the entries of each token; -Infinity: before the logs that were read. */
   readonly commits = new Map<string, number>();
   /** The last commit that was read. */
   end = 0;
@@ -75,7 +75,9 @@ export class LoggedDefinitions implements EventReader {
       const row = values.map((value) => value && columnText(value.bytes, value.form, 'unsigned'));
       const token = row[0] ?? '';
       if (found.isIntent) this.#readIntent(type, row);
-      else if (type === logEvents.rowsWritten && !this.commits.has(token)) this.commits.set(token, this.end);
+      // A compaction deletes old entries, and then writes the token of the last one again.
+      else if (!this.commits.has(token))
+        this.commits.set(token, type === logEvents.rowsWritten ? this.end : -Infinity);
     }
   }
 

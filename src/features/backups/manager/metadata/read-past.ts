@@ -100,7 +100,7 @@ export const readPast = defineOperation({
       const found = await findCut(session, planned, decidedRecently, signal);
       const restored = { metadata: request, cluster, definitions, planned, ends: found.cut.ends };
       // A standby repeats the work of its primary cluster, in an order of its own.
-      if (!wasStandby) await requireFittingDefinitions(session, restored, signal);
+      const unchecked = wasStandby ? [] : await requireFittingDefinitions(session, restored, signal);
       return {
         ...found,
         commits: named.filter(({ transaction }) => decided.has(transaction)).map(({ name }) => name),
@@ -110,7 +110,7 @@ export const readPast = defineOperation({
         moves,
         drops,
         wasStandby,
-        doubts: [metadata, ...planned.shards].flatMap(({ doubt }) => doubt ?? []),
+        doubts: [...[metadata, ...planned.shards].flatMap(({ doubt }) => doubt ?? []), ...unchecked],
       };
     });
   },

@@ -23,8 +23,10 @@ import { onlyIf, placementOf } from './placement.ts';
 import type { RestorePrepared } from './prepared.ts';
 
 const setDeadlineMs = 60_000;
-/** In ms, for each of the 30 attempts after the point of no return; an undo can rebuild a large table. */
+/** In ms, for each attempt; an undo can rebuild a large table. */
 const undoMs = 600_000;
+/** Then the job goes on, because one table must not keep the restore of all others from ending. */
+const undoAttempts = 3;
 const undoPollMs = 500;
 /** In ms; most undos take less, also if the first attempt fails. */
 const usualUndoMs = 30_000;
@@ -72,6 +74,12 @@ export function awaitUndo({ target }: RestorePrepared): Step<Services> {
         const left = await database.read((sql) => adoptedIntents(sql, clusterId(target.id)), signal);
         if (left.length === 0) return true;
         const state = `it has changed ${left.join(', ')}. If an attempt fails, the log of the compute node has the reason`;
+        if (context.attempt > undoAttempts) {
+          await context.note(
+            `no longer waiting for ${goal}: ${state}. Until then, these tables may not fit their definitions`,
+          );
+          return true;
+        }
         if (performance.now() >= noteAt) {
           noteAt = Infinity;
           await context.note(`waiting for ${goal}: ${state}`);
