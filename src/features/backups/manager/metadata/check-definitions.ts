@@ -37,7 +37,9 @@ export async function requireFittingDefinitions(
     await compare(session, restored, signal);
     return [];
   } catch (error) {
-    if (!(error instanceof KlusterError) || error.kind !== 'binary_log_unreadable') throw error;
+    signal.throwIfAborted();
+    // The library that unpacks events has errors of its own.
+    if (error instanceof KlusterError && error.kind !== 'binary_log_unreadable') throw error;
     return [`it was not checked whether the shards fit the definitions: ${errorText(error)}`];
   }
 }
