@@ -261,6 +261,66 @@ describe('a repartition', { timeout: jobMs }, () => {
     expect(next.rows).toEqual([{ is_new: true }]);
   });
 
+  it('does not set back a sequence that the old table uses too', async () => {
+    await run(
+      'CREATE TABLE shared_new (id serial PRIMARY KEY)',
+      "CREATE TABLE shared (id int PRIMARY KEY DEFAULT nextval('shared_new_id_seq'))",
+      'INSERT INTO shared DEFAULT VALUES',
+    );
+    const [holder, user] = [await connect(), await connect()];
+    onTestFinished(() => Promise.all([holder.end(), user.end()]).then(() => undefined));
+    const locksOn = async (relation: string, condition: string): Promise<number | null> =>
+      (await client.query(`SELECT FROM pg_locks WHERE relation = '${relation}'::regclass AND ${condition}`))
+        .rowCount;
+    // The copy waits for this row.
+    await holder.query('BEGIN; INSERT INTO shared_new VALUES (1)');
+    const job = await installation.submit('repartition_tables', {
+      src_cluster_id: cluster,
+      dst_cluster_id: cluster,
+      repartition_tables: 'postgres.public.shared=>postgres.public.shared_new',
+      keep_src_open: '1',
+    });
+    await eventually(async () => expect(await locksOn('shared_new', "mode = 'RowExclusiveLock'")).toBe(2));
+    // The job can now read the sequence, but a setval() would wait.
+    await user.query('BEGIN; ALTER SEQUENCE shared_new_id_seq OWNED BY NONE');
+    await holder.query('ROLLBACK');
+    await eventually(async () => {
+      const { steps } = await installation.client.job(job);
+      const isCopied = steps.some(({ path, state }) => path.endsWith('/follow') && state === 'done');
+      expect(isCopied || (await locksOn('shared_new_id_seq', 'NOT granted')) === 1).toBe(true);
+    });
+    await user.query("SELECT nextval('shared_new_id_seq'); ROLLBACK");
+    await expectCopied(await installation.ended(job, 60_000), 'shared');
+    expect((await client.query("SELECT nextval('shared_new_id_seq') > 2 AS is_new")).rows).toEqual([
+      { is_new: true },
+    ]);
+  });
+
+  it('fills partitioned tables that have foreign keys to each other', async () => {
+    for (const [name, key] of [
+      ['head', ''],
+      ['line', 'REFERENCES head_new ON DELETE CASCADE'],
+    ] as const)
+      await run(
+        `CREATE TABLE ${name} (id int PRIMARY KEY)`,
+        `INSERT INTO ${name} SELECT generate_series(1, 20)`,
+        `CREATE TABLE ${name}_new (id int PRIMARY KEY ${key}) PARTITION BY RANGE (id)`,
+        `CREATE TABLE ${name}_new_1 PARTITION OF ${name}_new FOR VALUES FROM (0) TO (10) WITH (shard = ${first})`,
+        `CREATE TABLE ${name}_new_2 PARTITION OF ${name}_new DEFAULT WITH (shard = ${second})`,
+      );
+    const copy = (...names: readonly string[]): Promise<JobJson> =>
+      installation.run('repartition_tables', {
+        src_cluster_id: cluster,
+        dst_cluster_id: cluster,
+        repartition_tables: names
+          .map((name) => `postgres.public.${name}=>postgres.public.${name}_new`)
+          .join(','),
+      });
+    await expect(copy('head')).rejects.toThrow('with public.line_new, which gets no rows here');
+    const job = await copy('line', 'head');
+    for (const name of ['head', 'line']) await expectCopied(job, name);
+  });
+
   it('lets work on indexes wait', async () => {
     await run('CREATE TABLE coded (id int PRIMARY KEY, code text)', 'CREATE INDEX ON coded (md5(code))');
     let check = 0;

@@ -85,7 +85,10 @@ export class TargetTable {
     return row === undefined ? 0 : Number(textOf(row, 'count'));
   }
 
-  /** Advances the target's own sequences beyond the copied values that they could return. */
+  /**
+   * Advances the target's own sequences beyond the copied values that they could return. One that is far enough is not set,
+   * not even to its own position: an old table may use it too, and take values between the look and the change.
+   */
   async advanceSequences(): Promise<void> {
     for (const { name, sequence } of this.table.to.columns) {
       if (sequence === null) continue;
@@ -95,11 +98,11 @@ export class TargetTable {
       );
       if (range === undefined) continue;
       const column = quoteIdentifier(name);
-      const [furthest, isAhead] = range['ascends'] === true ? ['max', '>='] : ['min', '<='];
+      const [furthest, isAhead] = range['ascends'] === true ? ['max', '>'] : ['min', '<'];
       await this.#session.rows(
         `SELECT kluster.setval($1::regclass, value)
            FROM (SELECT ${furthest}(${column})::bigint AS value FROM ${this.#name} WHERE ${column} BETWEEN $2::bigint AND $3::bigint) AS used
-          WHERE value ${isAhead} (SELECT last_value FROM ${sequence})`,
+          WHERE (SELECT value ${isAhead} last_value OR value = last_value AND NOT is_called FROM ${sequence})`,
         [sequence, textOf(range, 'seqmin'), textOf(range, 'seqmax')],
       );
     }

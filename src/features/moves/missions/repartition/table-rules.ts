@@ -102,17 +102,19 @@ async function targetRules(
   const table = quoted({ schema, name });
   const rows = await session.rows(`SELECT 1 AS found FROM ${table} LIMIT 1`);
   if (rows.length > 0) rules.push('the second must be empty');
+  // A foreign key of a partitioned table has an entry for each partition too, and these get the rows of their table.
   const links = await session.rows(
     `SELECT key.conname::text AS key, schema.nspname::text AS schema, other.relname::text AS name
        FROM pg_constraint AS key
        JOIN pg_class AS other ON other.oid = CASE key.conrelid WHEN $1::regclass THEN key.confrelid ELSE key.conrelid END
        JOIN pg_namespace AS schema ON schema.oid = other.relnamespace
-      WHERE key.contype = 'f' AND $1::regclass IN (key.conrelid, key.confrelid)`,
-    [table],
+      WHERE key.contype = 'f' AND $1::regclass IN (key.conrelid, key.confrelid)
+        AND NOT EXISTS (SELECT FROM unnest($2::text[]) AS filled (name)
+                         WHERE to_regclass(filled.name) IN (SELECT other.oid::regclass UNION ALL SELECT pg_partition_ancestors(other.oid)))`,
+    [table, textArray(pairs.map(({ to }) => quoted(to)))],
   );
   for (const link of links) {
     const other = { schema: textOf(link, 'schema'), name: textOf(link, 'name') };
-    if (pairs.some(({ to }) => shown(to) === shown(other))) continue;
     rules.push(
       `the foreign key ${textOf(link, 'key')} links the second with ${shown(other)}, which gets no rows here: add it afterwards`,
     );
