@@ -1,3 +1,5 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
 import { clusterId } from '../../../src/base/core/ids.ts';
@@ -5,6 +7,7 @@ import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
 import { EngineSqlError } from '../../../src/base/engines/sql-error.ts';
 import { patientLogin, type SqlSession } from '../../../src/base/engines/sql.ts';
 import { CatalogProbe } from '../../support/catalog/catalog-probe.ts';
+import { succeeds } from '../../support/command-line.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { ownDirectory, scratchDirectory } from '../../support/scratch.ts';
 import { timeAfterCommits } from '../../support/time-after-commits.ts';
@@ -176,4 +179,29 @@ test('a schema comes back with its sequences, keys and views, and with mirrored 
   await expect(onCompute((session) => session.query('DROP TABLE shop.bills_p0 CASCADE'))).rejects.toThrow(
     'partition of distributed table',
   );
+});
+
+test('an application loads the copy of a schema with a global key and a typed table', async () => {
+  const definition = [
+    'CREATE SCHEMA people',
+    'CREATE TYPE people.pair AS (a int, b int)',
+    'CREATE TABLE people.pairs OF people.pair',
+    `CREATE UNLOGGED TABLE people.users (id int PRIMARY KEY, mail text UNIQUE)
+       WITH (distribute_by = id, partitions = 2, fillfactor = 80)`,
+    "INSERT INTO people.users VALUES (1, 'a'), (2, 'b'), (3, 'c')",
+  ];
+  expect(await query(...definition)).toEqual([]);
+  const paras = { cluster_id: String(id), backup_type: 'schema', db_table: 'postgres.people' };
+  await installation.done('logical_backup', paras);
+  const home = installation.home.directory;
+  const file = join(await ownDirectory(), 'copy.sql');
+  await writeFile(
+    file,
+    await succeeds(home, 'fetch-table', '--cluster', String(id), '--db-table', 'postgres_$$_people'),
+  );
+  const load = ['-c', 'DROP SCHEMA people CASCADE', '-f', file];
+  const url = (await succeeds(home, 'url', '--application')).trim();
+  await succeeds(home, 'connect', '--', '-X', '-d', url, '-v', 'ON_ERROR_STOP=1', ...load);
+  expect(await query('SELECT mail AS v FROM people.users ORDER BY id')).toEqual(['a', 'b', 'c']);
+  expect(await query("INSERT INTO people.users VALUES (4, 'a')")).toBe('23505');
 });

@@ -36,6 +36,14 @@ test('a copy has a typed table as an ordinary one', () => {
   expect(ordinaryTables(dump(`FOREIGN TABLE s.t OF s.y${on('1')}`))).toBe(dump('TABLE s.t OF s.y'));
 });
 
+test('a copy marks the partitions of distributed tables', () => {
+  const attach = (table: string, mark = ''): string =>
+    `ALTER TABLE ONLY s.t ATTACH PARTITION ${table} DEFAULT${mark};\n`;
+  expect(ordinaryTables(attach(odd) + attach('s.own'), new Set([odd]))).toBe(
+    attach(odd, ' /* kluster: generated */') + attach('s.own'),
+  );
+});
+
 test.for(['$$', '$_$', "'", '"'])('text between %s stays as it is', (quote) => {
   const inner = `;\nCREATE FOREIGN TABLE s.t (\n    a int\n)${on('1')};\nALTER FOREIGN TABLE s.t;`;
   const text = dump(`FUNCTION f() AS ${quote}${quote === "'" ? inner.replaceAll("'", "''") : inner}${quote}`);

@@ -74,3 +74,8 @@ export function withConstraint(table: CreateTable, constraint: string): CreateTa
   if (!body.startsWith(' (')) return { ...table, body: ` (${constraint})${body}` };
   return { ...table, body: ` (${constraint}${body.startsWith(' (\n)') ? '' : ','}${body.slice(2)}` };
 }
+
+const attach = new RegExp(String.raw`^ALTER TABLE ONLY ${qualified} ATTACH PARTITION (${qualified}) `);
+
+/** The partition that a statement attaches; null for other statements. */
+export const attachedBy = (statement: string): string | null => attach.exec(statement)?.[1] ?? null;

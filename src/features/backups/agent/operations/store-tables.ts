@@ -1,6 +1,7 @@
 import Type, { type Static } from 'typebox';
 import { BackupPlace, Retained } from '../../core/operations.ts';
 import { keptImages } from '../../../../base/core/backups/retention.ts';
+import { generatedPartitions } from '../table-rows/distributed-tables.ts';
 import { ordinaryTables } from '../../core/ordinary-tables.ts';
 import { objectStatements } from '../../../../base/engines/postgres/large-objects.ts';
 import { unseal } from '../../../../base/core/trust/seal.ts';
@@ -86,8 +87,9 @@ async function store(context: OperationContext, request: Request, folder: Sealed
   return withSnapshot(source, request, signal, async (session, { listed, sharded: tables }) => {
     const selected = { ...request, tables: [...listed] };
     const takenAt = new Date().toISOString();
+    const generated = await generatedPartitions(session);
     const dump = (options: readonly string[]) => definitions(context, selected, passwords.compute, options);
-    await add(await dump(['--section=pre-data']));
+    await add(ordinaryTables(await dump(['--section=pre-data']), generated));
     for (const statement of await persistenceOf(session, tables, 'partitioned')) await add(`${statement};\n`);
     for (const statement of await storageParametersOf(session, tables, 'partitioned'))
       await add(`${statement};\n`);
@@ -96,7 +98,7 @@ async function store(context: OperationContext, request: Request, folder: Sealed
       for await (const statement of objectStatements(session, id)) await add(statement);
     // Values of sequences, and rows that are on the compute node. After the rows, so that no sequence is behind them.
     await add(await dump(['--section=data']));
-    await add(await dump(['--section=post-data']));
+    await add(ordinaryTables(await dump(['--section=post-data'])));
     for (const { statement } of await rowSecurityOf(session, tables, 'shards')) await add(`${statement};\n`);
     return writer.finish({ tables: name, takenAt });
   });
@@ -121,5 +123,5 @@ async function definitions(
   ]);
   const env = dumpEnvironment(password);
   const run = { file, args, env, user, cwd: '/', signal, deadlineMs: definitionsMs };
-  return ordinaryTables(await runProgram('pg_dump', run));
+  return runProgram('pg_dump', run);
 }

@@ -6,13 +6,23 @@ import type { SelectedTable } from './dump-program.ts';
 const featureNotSupported = '0A000';
 
 /** A generated partition depends on its table twice (`compute/src/table/part.h`). */
+const isGenerated = `(SELECT count(*) > 1 FROM pg_depend
+                       WHERE classid = 'pg_class'::regclass AND objid = inhrelid
+                         AND refclassid = classid AND refobjid = inhparent AND deptype = 'a')`;
+
 const selectStatements = `
   SELECT format('ALTER TABLE %s SET (partitions = %s)', name, count(*)) AS statement
     FROM json_array_elements_text($1::json) AS name JOIN pg_inherits ON inhparent = to_regclass(name)
    GROUP BY name
-  HAVING bool_and((SELECT count(*) > 1 FROM pg_depend
-                    WHERE classid = 'pg_class'::regclass AND objid = inhrelid
-                      AND refclassid = classid AND refobjid = inhparent AND deptype = 'a'))`;
+  HAVING bool_and(${isGenerated})`;
+
+/** The session needs an empty search_path. */
+export async function generatedPartitions(session: SqlSession): Promise<ReadonlySet<string>> {
+  const rows = await session.rows(
+    `SELECT inhrelid::regclass::text AS name FROM pg_inherits WHERE ${isGenerated}`,
+  );
+  return new Set(rows.map((row) => textOf(row, 'name')));
+}
 
 /** The statements that make copies of these tables distributed ones. pg_dump writes ordinary partitions. */
 export async function distributionsOf(
