@@ -20,9 +20,10 @@ export function kluster(home: string, words: readonly string[], killWhen?: RegEx
     });
     let stdout = '';
     let stderr = '';
-    child.stdout.on('data', (chunk: Buffer) => (stdout += chunk.toString()));
-    child.stderr.on('data', (chunk: Buffer) => {
-      stderr += chunk.toString();
+    // A character can span two chunks.
+    child.stdout.setEncoding('utf8').on('data', (chunk: string) => (stdout += chunk));
+    child.stderr.setEncoding('utf8').on('data', (chunk: string) => {
+      stderr += chunk;
       if (killWhen?.test(stderr) === true) child.kill('SIGKILL');
     });
     child.once('error', reject);
