@@ -1,8 +1,11 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, expect, test, vi } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { packageRoot } from '../../src/base/system/package-root.ts';
+import { homeAt } from '../../src/control/manager/home.ts';
+import { CatalogProbe } from '../support/catalog/catalog-probe.ts';
+import { recordedMonitor, seenByMonitor } from '../support/catalog/monitor-view.ts';
 import { makeFirstInstallation } from '../support/first-installation.ts';
 import { scratchDirectory } from '../support/scratch.ts';
 
@@ -99,6 +102,11 @@ test('an installation of the first version still works: rows, sequences and DDL,
       query('postgres', 'SELECT min(table_bytes) > 0 AND max(index_bytes) > 0 FROM kluster.table_sizes'),
     )
     .toBe('t\n');
+  // The account of consoles could read the statements of applications.
+  const probe = await CatalogProbe.open(homeAt(home));
+  onTestFinished(() => probe.close());
+  for (const table of ['meta_db_nodes', 'shard_nodes'] as const)
+    expect(await seenByMonitor(await recordedMonitor(probe, table))).toEqual([]);
   await kluster('set-poolers', '--cluster-id', '1', '--install-pooler', 'on', '--watch');
   expect(await kluster('connect', '--cluster', 'kept', '--pooler', '--', '-Atc', 'SELECT current_user')).toBe(
     'abc\n',

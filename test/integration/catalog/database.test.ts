@@ -1,6 +1,8 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
 import { connectionLimit } from '../../../src/base/engines/mysql/variables/sizes.ts';
+import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
+import { ClusterLogs } from '../../../src/control/catalog/logs/cluster-logs.ts';
 import { MetadataDatabase } from '../../../src/control/catalog/database/database.ts';
 import { isDuplicate } from '../../../src/control/catalog/database/metadata-error.ts';
 import { dateOf } from '../../../src/control/catalog/database/columns.ts';
@@ -49,6 +51,29 @@ function gate(): { readonly passed: Promise<void>; readonly open: () => void } {
   });
   return { passed, open };
 }
+
+it('lets consoles read the public tables, but not the logs of clusters', async () => {
+  const { signal } = new AbortController();
+  const monitor = { user: 'console', password: 'Console-1-test' };
+  const logs = new ClusterLogs(database);
+  for (const cluster of ['earlier', 'later']) await logs.create(cluster);
+  await database.define(async (session) => {
+    await session.query(`CREATE USER console IDENTIFIED BY '${monitor.password}'`);
+    await session.query('GRANT SELECT ON ddl_ops_log_earlier TO console');
+    await session.query('GRANT SELECT ON commit_log_earlier TO console');
+  });
+  await openMetadataReading(database, monitor, signal);
+  await openMetadataReading(database, monitor, signal);
+  const address = { hostaddr: server.hostaddr, port: server.port, ...monitor };
+  const rows = await withMysql(address, signal, (session) =>
+    session.rows('SELECT TABLE_NAME AS name FROM information_schema.TABLES WHERE TABLE_SCHEMA = ?', [
+      database.name,
+    ]),
+  );
+  const tables = rows.map((row) => textOf(row, 'name'));
+  expect(tables).toEqual(expect.arrayContaining(['shards', 'ddl_ops_log_template_table']));
+  expect(tables.filter((name) => /^kluster_|earlier$|later$/.test(name))).toEqual([]);
+});
 
 describe('leader terms', () => {
   it('refuses changes of a manager that never led', async () => {

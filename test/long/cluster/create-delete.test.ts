@@ -1,11 +1,14 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readShardIdentity } from '../../../src/base/engines/postgres/shards.ts';
 import { isJsonObject } from '../../../src/base/core/json.ts';
 import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
+import type { StorageNode } from '../../../src/base/core/model.ts';
 import { numberOf, textOf, type SqlSession } from '../../../src/base/engines/sql.ts';
 import { CatalogProbe, type ProbedCluster } from '../../support/catalog/catalog-probe.ts';
+import { recordedMonitor, seenByMonitor } from '../../support/catalog/monitor-view.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { expectNothingLeft } from '../../support/nothing-left.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
@@ -229,6 +232,39 @@ describe('rbr: two shards of three nodes, two compute nodes', () => {
       ),
     );
     expect(role).toEqual({ rolsuper: false, rolreplication: false, rolbypassrls: false });
+  });
+
+  it('hides statements from consoles, also if an earlier version has shown them', async () => {
+    const { primary, replicas } = cluster.shards[0] ?? expect.fail('no shard');
+    const monitor = await probe.account(cluster.id, 'monitor');
+    const metadata = await recordedMonitor(probe);
+    const addresses = [primary, ...replicas].map(({ hostaddr, port }) => ({ hostaddr, port, ...monitor }));
+    const seen = () => Promise.all([metadata, ...addresses].map(seenByMonitor));
+    expect(await seen()).toEqual([[], [], [], []]);
+
+    await installation.stopManager();
+    const widen = async (session: SqlSession): Promise<void> => {
+      await session.query('GRANT PROCESS ON *.* TO kluster_monitor');
+      await session.query('GRANT SELECT ON performance_schema.* TO kluster_monitor');
+    };
+    await probe.onMetadata(widen);
+    await probe.onStorage(primary, widen);
+    // One replica is as this version makes it.
+    const narrow = replicas[1] ?? expect.fail('no second replica');
+    await expect.poll(async () => (await seen()).map(({ length }) => length)).toEqual([3, 3, 3, 3]);
+    await probe.onStorage(narrow, async (session) => {
+      await session.query('SET SESSION sql_log_bin = OFF');
+      await session.query('SET GLOBAL super_read_only = OFF');
+      await session.query('REVOKE PROCESS ON *.* FROM kluster_monitor');
+      await session.query('REVOKE SELECT ON performance_schema.* FROM kluster_monitor');
+      await session.query('SET GLOBAL super_read_only = ON');
+    });
+    await installation.startManager();
+    await expect.poll(seen, { timeout: 60_000 }).toEqual([[], [], [], []]);
+    const executed = async (node: StorageNode) => probe.storageRow(node, 'SELECT @@gtid_executed');
+    await expect
+      .poll(async () => isDeepStrictEqual(await executed(narrow), await executed(primary)))
+      .toBe(true);
   });
 
   it.skipIf(process.getuid?.() !== 0)('keeps every node within its cpu quota', async () => {

@@ -9,7 +9,7 @@ import {
 } from '../../../base/core/global-transaction.ts';
 import type { ShardId, StorageNodeId } from '../../../base/core/ids.ts';
 import type { HostPort, Shard, StorageNode } from '../../../base/core/model.ts';
-import { completeComputeGrants } from '../../../base/engines/mysql/accounts/compute-grants.ts';
+import { updateGrants } from '../../../base/engines/mysql/accounts/update-grants.ts';
 import { isSuperReadOnly } from '../../../base/engines/mysql/replication/read-only.ts';
 import { preparedBranches } from '../../../base/engines/mysql/replication/xa.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
@@ -53,7 +53,7 @@ interface Watched {
   isFailing: boolean;
   /** The primary at the last check. */
   primary: StorageNode | null;
-  /** The last primary on which compute nodes were known to have all their rights. */
+  /** The last primary whose accounts were known to have the rights of this version. */
   hasGrants: StorageNodeId | null;
   /** The name of its cluster, and since when its oldest prepared branch has been seen; null without one. */
   oldest: { readonly cluster: string; readonly since: number } | null;
@@ -191,19 +191,19 @@ export class InDoubtWatch {
         if (isKnown) left += 1;
       }
       watched.oldest = oldestMs === null ? null : { cluster: place.clusterName, since: now - oldestMs };
-      await this.#completeGrants(watched, place, session);
+      await this.#updateGrants(watched, place, session);
       return left;
     });
   }
 
-  /** Nodes of earlier versions do not let compute nodes see lock waits and sizes. Only a primary accepts the change. */
-  async #completeGrants(
+  async #updateGrants(
     watched: Watched,
     { primary, access }: BranchPlace,
     session: SqlSession,
   ): Promise<void> {
     if (watched.hasGrants === primary.id) return;
-    if (await completeComputeGrants(session, access.account('compute').user)) watched.hasGrants = primary.id;
+    const users = { compute: access.account('compute').user, monitor: access.account('monitor').user };
+    if (await updateGrants(session, users)) watched.hasGrants = primary.id;
   }
 
   async #end(branch: Branch, signal: AbortSignal): Promise<void> {

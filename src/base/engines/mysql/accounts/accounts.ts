@@ -2,6 +2,7 @@ import type { Account, AccountPurpose } from '../../../core/agent-protocol.ts';
 import { textOf, type SqlSession } from '../../sql.ts';
 import type { MysqlDialect } from '../dialect.ts';
 import { computeGrants } from './compute-grants.ts';
+import { monitorGrants } from './monitor-grants.ts';
 import { proxySchema } from '../proxy-directory.ts';
 import { quoteAccount, quoteOption, quoteText } from '../session/quote.ts';
 
@@ -94,10 +95,7 @@ const grants: Readonly<Record<AccountPurpose, (to: string, dialect: MysqlDialect
     `REVOKE ${list(performanceSchemaPrivileges)} ON performance_schema.* FROM ${to}`,
     ...computeGrants(to),
   ],
-  monitor: (to) => [
-    `GRANT REPLICATION CLIENT, PROCESS ON *.* TO ${to}`,
-    `GRANT SELECT ON performance_schema.* TO ${to}`,
-  ],
+  monitor: monitorGrants,
   proxy: (to) => [`GRANT SELECT ON ${proxySchema}.* TO ${to}`],
 };
 
