@@ -99,10 +99,10 @@ export async function freeLagging(
   const told = (text: string): void => logger.warn({ shard: shard.name, cluster: shard.clusterId }, text);
   await Promise.all(
     checks.map(async ({ node, answer }) => {
-      const channelMs = answer?.channel?.applyingMs ?? 0;
-      if (Math.max(channelMs, answer?.groupApplyingMs ?? 0) < slowApplyMs) return;
+      const applyingMs = Math.max(answer?.channel?.applyingMs ?? 0, answer?.groupApplyingMs ?? 0);
+      if (applyingMs < slowApplyMs) return;
       const look = (): Promise<unknown> => sleep(lagCheckMs, signal);
-      await freeingApplier({ access, node, told, onlyReaders: channelMs < laggingMs }, look, signal);
+      await freeingApplier({ access, node, told, onlyReaders: applyingMs < laggingMs }, look, signal);
     }),
   );
 }
