@@ -125,6 +125,23 @@ describe('an import', { timeout }, () => {
     expect(await metadata('SELECT 1 FROM kluster_imports WHERE sealed_source IS NOT NULL')).toEqual([]);
   });
 
+  it('proposes the shard with the least data', async () => {
+    const { paras } = await shop();
+    const placements = async (): Promise<readonly string[]> => [
+      ...new Set(
+        JSON.stringify(await ground.done('check_import', paras)).match(/(?<="placement":")shard \d+/g),
+      ),
+    ];
+    expect(await placements()).toEqual(['shard 1']);
+    const cluster = await ground.address('postgres');
+    await rowsAt(
+      cluster,
+      `CREATE TABLE ballast WITH (shard = 1) AS SELECT repeat('x', 1000000) FROM generate_series(1, 70)`,
+    );
+    onTestFinished(async () => void (await rowsAt(cluster, 'DROP TABLE ballast')));
+    expect(await placements()).toEqual(['shard 2']);
+  });
+
   it('is cancelled during the copy and while it waits for its window, and starts again', async () => {
     const { old, fresh, words, database, before } = await shop();
     await rowsAt(old, 'INSERT INTO log SELECT repeat(md5(n::text), 30) FROM generate_series(1, 30000) n');

@@ -49,9 +49,8 @@ async function readEstimates(
   return byTable([...stored, ...current]);
 }
 
-/** Size and use of each table of a server. */
-export async function readTableUse(session: SqlSession): Promise<readonly TableUse[]> {
-  const tables = await session.rows(
+const readSizes = (session: SqlSession): Promise<readonly SqlRow[]> =>
+  session.rows(
     `SELECT found.TABLE_SCHEMA AS db, found.TABLE_NAME AS name, file.FILE_SIZE AS bytes
        FROM information_schema.TABLES AS found
        JOIN information_schema.INNODB_TABLESPACES AS file ON file.NAME = CONCAT(found.TABLE_SCHEMA, '/', found.TABLE_NAME)
@@ -59,6 +58,15 @@ export async function readTableUse(session: SqlSession): Promise<readonly TableU
     ownSchemas,
     overAllTables,
   );
+
+/** Of all tables of applications on a server. */
+export async function readTableBytes(session: SqlSession): Promise<number> {
+  return (await readSizes(session)).reduce((sum, table) => sum + numberOf(table, 'bytes'), 0);
+}
+
+/** Size and use of each table of a server. */
+export async function readTableUse(session: SqlSession): Promise<readonly TableUse[]> {
+  const tables = await readSizes(session);
   if (tables.length === 0) return [];
   const estimates = await readEstimates(
     session,

@@ -2,12 +2,14 @@ import { randomInt } from 'node:crypto';
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
 import { errorText } from '../../../base/core/errors/kluster-error.ts';
-import { clusterId } from '../../../base/core/ids.ts';
+import { clusterId, type ClusterId } from '../../../base/core/ids.ts';
 import { isPassingFault } from '../../../base/engines/faults.ts';
+import { readTableBytes } from '../../../base/engines/mysql/table-use.ts';
 import { defineMission } from '../../../control/jobs/mission.ts';
 import { serial, type Step, type StepContext } from '../../../control/jobs/plan.ts';
 import type { Services } from '../../../control/jobs/services.ts';
 import { requireWholeCluster } from '../../../control/missions/clusters/admit-change.ts';
+import { readShard } from '../../../control/missions/nodes/shard-now.ts';
 import { CheckReport } from '../core/findings.ts';
 import { checkImport as runCheck } from '../engines/postgres/check/check-import.ts';
 import { dropTrialDatabase } from '../engines/postgres/check/trial.ts';
@@ -85,15 +87,26 @@ export const connectStep = (paras: CheckParas): Step<Services> => ({
 
 type Paras = CheckParas & { readonly pv_limit?: number };
 
-export async function check(scope: Scope, paras: Paras, place: Place): ReturnType<typeof runCheck> {
-  const { services, signal } = scope;
+/** Smaller differences between shards are ignored, as for a new table (`PLACEMENT_UNIT` of the extension). */
+const unitBytes = 64 * 1024 ** 2;
+
+async function emptiestFirst({ services, signal }: Scope, cluster: ClusterId): Promise<readonly number[]> {
   const { database, shards } = services.catalog;
+  const sized = [];
+  for (const { id } of await database.read((sql) => shards.listFull(sql, cluster), signal)) {
+    const { access, primary } = await readShard(services, id, signal);
+    sized.push({ id, units: Math.floor((await access.mysql(primary, signal, readTableBytes)) / unitBytes) });
+  }
+  return sized.toSorted((one, other) => one.units - other.units).map(({ id }) => id);
+}
+
+export async function check(scope: Scope, paras: Paras, place: Place): ReturnType<typeof runCheck> {
   return runCheck({
     name: place.name,
     comps: await compsOf(scope, place),
-    signal,
+    signal: scope.signal,
     source: sourceOf(paras),
-    shards: (await database.read((sql) => shards.listFull(sql, place.cluster), signal)).map(({ id }) => id),
+    shards: await emptiestFirst(scope, place.cluster),
     choices: choicesOf(paras),
     bytesPerSecond: rateOf(paras.pv_limit ?? 0),
   });
