@@ -118,13 +118,18 @@ export interface UnfinishedJob {
   readonly jobType: string;
   readonly phase: string;
   readonly locks: readonly string[];
+  /** Those that its parameters name. */
+  readonly clusters: readonly number[];
   /** Seconds since the last activity. */
   readonly quietSeconds: number;
 }
 
+const numbersIn = (text: string, pattern: RegExp): readonly number[] =>
+  Array.from(text.matchAll(pattern), ([digits]) => Number(digits));
+
 export function unfinishedJobs(sql: Sql): Promise<readonly UnfinishedJob[]> {
   return sql.rows(
-    `SELECT job.job_id, job.job_type, job.phase, job.locks,
+    `SELECT job.job_id, job.job_type, job.phase, job.locks, COALESCE(job.clusters, '[]') AS clusters,
             TIMESTAMPDIFF(SECOND, COALESCE((SELECT MAX(event.at) FROM kluster_job_events AS event
                WHERE event.job_id = job.job_id), job.submitted_at), UTC_TIMESTAMP(3)) AS quiet
        FROM kluster_jobs AS job WHERE job.phase <> 'ended' ORDER BY job.job_id`,
@@ -134,6 +139,7 @@ export function unfinishedJobs(sql: Sql): Promise<readonly UnfinishedJob[]> {
       jobType: textOf(row, 'job_type'),
       phase: textOf(row, 'phase'),
       locks: (JSON.parse(textOf(row, 'locks')) as readonly unknown[]).map(String),
+      clusters: numbersIn(textOf(row, 'clusters'), /-?\d+/g),
       quietSeconds: numberOf(row, 'quiet'),
     }),
   );
@@ -150,9 +156,9 @@ export function begunJobs(sql: Sql) {
       jobType: textOf(row, 'job_type'),
       startedAt: dateOf(row, 'started_at'),
       clusters: [
-        ...textOf(row, 'clusters').matchAll(/-?\d+/g),
-        ...textOf(row, 'locks').matchAll(/(?<="cluster:)-?\d+/g),
-      ].map(([id]) => Number(id)),
+        ...numbersIn(textOf(row, 'clusters'), /-?\d+/g),
+        ...numbersIn(textOf(row, 'locks'), /(?<="cluster:)-?\d+/g),
+      ],
     }),
   );
 }

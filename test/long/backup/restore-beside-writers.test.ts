@@ -61,6 +61,8 @@ const definitions = [
   "INSERT INTO shop.bills (state) VALUES ('new'), ('paid'), ('paid')",
   'INSERT INTO shop.lines (bill) VALUES (1)',
   "CREATE FUNCTION shop.paid() RETURNS bigint LANGUAGE sql AS $$ SELECT count(*) FROM shop.bills WHERE state = 'paid' $$",
+  'CREATE TABLE public.coded (id int PRIMARY KEY, code text)',
+  'CREATE INDEX ON public.coded (md5(code))',
   'CREATE TABLE shop.units (code text PRIMARY KEY) WITH (shard = all)',
   'CREATE TYPE shop.amount AS (value int, unit text)',
   'CREATE TABLE shop.amounts OF shop.amount',
@@ -122,7 +124,12 @@ async function restoreBeside(
 
 test('a table accepts writers only when it is complete, also after restarts of the agent and the manager', async () => {
   const answers: unknown[] = [];
-  const job = await restoreBeside(['orders'], async () => {
+  const job = await restoreBeside(['orders'], async (restoring) => {
+    const paras = { cluster_id: id, table_list: 'postgres.public.coded' };
+    const check = await installation.submit('check_indexes', paras);
+    await expect
+      .poll(async () => (await installation.client.job(check)).notes.join(), { timeout: 60_000 })
+      .toContain(`waits for the end of job ${String(restoring)}`);
     answers.push(await query("INSERT INTO orders (note) VALUES ('new')"));
     await installation.stopAgent(`${network}.11`);
     await installation.startAgent(`${network}.11`);

@@ -73,5 +73,6 @@ export const job = {
   jobType: 'add_nodes',
   phase: 'forward',
   locks: ['cluster:7'],
+  clusters: [],
   quietSeconds: 3,
 };

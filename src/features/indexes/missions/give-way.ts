@@ -30,8 +30,10 @@ const copyingJobs: ReadonlySet<string> = new Set([
 const isIn = (cluster: number, lock: string): boolean =>
   lock === `cluster:${String(cluster)}` || lock.startsWith(`table:[${String(cluster)},`);
 
-export const copiesTablesOf = (cluster: number, { jobType, locks }: UnfinishedJob): boolean =>
-  copyingJobs.has(jobType) && locks.some((lock) => isIn(cluster, lock));
+/** Locks tell the target from the source. `logical_restore` has none. */
+export const copiesTablesOf = (cluster: number, { jobType, locks, clusters }: UnfinishedJob): boolean =>
+  copyingJobs.has(jobType) &&
+  (locks.length === 0 ? clusters.includes(cluster) : locks.some((lock) => isIn(cluster, lock)));
 
 /**
  * Runs `work` in the database of a table while no job copies tables of the cluster. If such a job comes, `work` is ended, and
