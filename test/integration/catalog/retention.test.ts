@@ -57,6 +57,41 @@ const left = (table: string, column: string): Promise<readonly number[]> =>
     sql.rows(`SELECT ${column} AS id FROM ${table} ORDER BY ${column}`, [], (row) => numberOf(row, 'id')),
   );
 
+it('the pause after a test restore ends with the next backup of its cluster', async () => {
+  const jobs = [
+    [9001, 'manual_backup_cluster', 1, 3],
+    [9002, 'verify_backup', 1, 2],
+    [9003, 'verify_backup', 2, 2],
+    [9004, 'manual_backup_cluster', 2, 1],
+    [9005, 'verify_backup', 3, 7],
+  ] as const;
+  const paused = await database.write(async (sql) => {
+    for (const [id, type, cluster, hoursAgo] of jobs) {
+      await sql.execute("INSERT INTO cluster_general_job_log (id, job_type, job_info) VALUES (?, ?, '{}')", [
+        id,
+        type,
+      ]);
+      await sql.execute(
+        `INSERT INTO kluster_jobs (job_id, job_type, phase, user_name, locks, sealed_paras, paras, notes, submitted_at, ended_at)
+         VALUES (?, ?, 'ended', 'test', '[]', '', ?, '[]', UTC_TIMESTAMP(3) - INTERVAL ? HOUR, submitted_at)`,
+        [id, type, JSON.stringify({ cluster_id: cluster }), hoursAgo],
+      );
+      if (type === 'manual_backup_cluster')
+        await sql.execute(
+          `INSERT INTO kluster_backups (job_id, cluster_id, cluster_name, nick_name, storage, taken_at, images)
+           VALUES (?, ?, '', '', 'local', UTC_TIMESTAMP() - INTERVAL 1 DAY, '[]')`,
+          [id, cluster],
+        );
+    }
+    const found = await catalog.backups.trialsSince(sql, 6);
+    await sql.execute('DELETE FROM kluster_backups');
+    await sql.execute('DELETE FROM kluster_jobs WHERE job_id > 9000');
+    await sql.execute('DELETE FROM cluster_general_job_log WHERE id > 9000');
+    return found;
+  });
+  expect([...paused]).toEqual([1]);
+});
+
 it('old alarms are deleted once they are closed, and old messages about them', async () => {
   await database.write(async (sql) => {
     for (const [id, problem, daysAgo] of [

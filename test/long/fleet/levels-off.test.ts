@@ -204,7 +204,7 @@ it(
         // In turn, so that no sample has the temporary copies of a backup.
         if (samples.length % 9 === 0) {
           await done('manual_backup_cluster', { cluster_id: String(cluster.id), urgent: '1' });
-          // The last tested backup is kept with all later logs, and the manager tests one only every six hours.
+          // The last tested backup is kept with all later logs, and the manager looks for untested ones only every 15 minutes.
           await done('verify_backup', { cluster_id: String(cluster.id) });
         }
         await pause(sampleMs, over);

@@ -266,11 +266,14 @@ export class Backups {
     ]);
   }
 
-  /** Ids of clusters with a test restore that is running or was requested in the last `hours`. */
+  /** Ids of clusters with a test restore that is running, or was requested in the last `hours` and since their newest backup. */
   async trialsSince(sql: Sql, hours: number): Promise<ReadonlySet<number>> {
     const ids = await sql.rows(
-      `SELECT CAST(JSON_VALUE(paras, '$.cluster_id') AS UNSIGNED) AS id FROM kluster_jobs
-        WHERE job_type = 'verify_backup' AND (phase <> 'ended' OR submitted_at > UTC_TIMESTAMP(3) - INTERVAL ? HOUR)`,
+      `SELECT id FROM (SELECT CAST(JSON_VALUE(paras, '$.cluster_id') AS UNSIGNED) AS id, phase, submitted_at
+                         FROM kluster_jobs WHERE job_type = 'verify_backup') AS trial
+        WHERE phase <> 'ended' OR submitted_at > UTC_TIMESTAMP(3) - INTERVAL ? HOUR
+          AND NOT EXISTS (SELECT 1 FROM kluster_backups AS backup JOIN kluster_jobs AS maker USING (job_id)
+                           WHERE backup.cluster_id = trial.id AND maker.ended_at > trial.submitted_at)`,
       [hours],
       (row) => numberOf(row, 'id'),
     );

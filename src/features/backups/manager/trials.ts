@@ -4,7 +4,7 @@ import { ownJob, type JobSubmission } from '../../../control/jobs/directory.ts';
 import type { Services } from '../../../control/jobs/services.ts';
 
 const jobType = 'verify_backup';
-/** In hours; pause between two test restores of a cluster, also after one without a result. */
+/** In hours; pause between two test restores of a backup, also after one without a result. */
 const againHours = 6;
 /** Tests of large clusters are rarer: the pause is at least this many times as long as the last one took. */
 const restingShare = 10;
