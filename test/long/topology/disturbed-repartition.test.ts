@@ -321,6 +321,26 @@ describe('a repartition', { timeout: jobMs }, () => {
     for (const name of ['head', 'line']) await expectCopied(job, name);
   });
 
+  it('refuses the action of a foreign key on a closed table', async () => {
+    const place = `WITH (shard = ${first})`;
+    await run(
+      `CREATE TABLE bill (id int PRIMARY KEY) ${place}`,
+      `CREATE TABLE item (id int PRIMARY KEY, bill int REFERENCES bill ON DELETE CASCADE ON UPDATE SET NULL) ${place}`,
+      'CREATE TABLE item_new (id int PRIMARY KEY, bill int)',
+      'INSERT INTO bill VALUES (1), (2)',
+      'INSERT INTO item VALUES (1, 1)',
+    );
+    const job = await installation.run('repartition_tables', {
+      src_cluster_id: cluster,
+      dst_cluster_id: cluster,
+      repartition_tables: 'postgres.public.item=>postgres.public.item_new',
+    });
+    await expectClosed('DELETE FROM bill WHERE id = 1');
+    await expectClosed('DELETE FROM bill');
+    await expectClosed('UPDATE bill SET id = 3 WHERE id = 1');
+    await expectCopied(job, 'item');
+  });
+
   it('lets work on indexes wait', async () => {
     await run('CREATE TABLE coded (id int PRIMARY KEY, code text)', 'CREATE INDEX ON coded (md5(code))');
     let check = 0;
