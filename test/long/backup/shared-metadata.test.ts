@@ -102,6 +102,44 @@ test(
   },
 );
 
+test(
+  'copies of a table stay available and expire when the encryption is turned on and off',
+  { timeout: 900_000 },
+  async () => {
+    const path = join(await ownDirectory(), 'backups');
+    await withInstallation(path, async (site) => {
+      const { installation } = site;
+      const cluster = { cluster_id: await createCluster(site) };
+      const table = 'postgres.public.days';
+      await query(site, cluster.cluster_id, 'CREATE TABLE public.days (name text)');
+      const copy = async (day: string, isEncrypted: '0' | '1'): Promise<string> => {
+        await installation.done('update_backup_encrypt', { ...cluster, enable_backup_encrypt: isEncrypted });
+        await query(site, cluster.cluster_id, `TRUNCATE days; INSERT INTO days VALUES ('${day}')`);
+        await installation.done('logical_backup', { ...cluster, db_table: table });
+        return new Date().toISOString();
+      };
+      const fetched = async (time: string): Promise<string | undefined> => {
+        const chosen = ['--cluster', cluster.cluster_id, '--db-table', table, '--time', time];
+        return /^\w+day$/m.exec(await succeeds(installation.home.directory, 'fetch-table', ...chosen))?.[0];
+      };
+      const times = [await copy('monday', '0'), await copy('tuesday', '1'), await copy('wednesday', '0')];
+      expect(await Promise.all(times.map(fetched))).toEqual(['monday', 'tuesday', 'wednesday']);
+
+      const manifests = async (): Promise<readonly string[]> =>
+        (await readdir(path, { recursive: true })).filter((name) => /\/tables\/.*manifest$/.test(name));
+      // No request allows so short a time.
+      await site.probe.change(
+        'INSERT INTO kluster_backup_retentions (cluster_id, days, images) VALUES (?, 0, 2)',
+        [cluster.cluster_id],
+      );
+      await copy('thursday', '1');
+      await copy('friday', '1');
+      const encrypted: unknown = expect.stringContaining('-encrypted/');
+      expect(await manifests()).toEqual([encrypted, encrypted]);
+    });
+  },
+);
+
 interface Site {
   readonly installation: TestInstallation;
   readonly probe: CatalogProbe;

@@ -73,27 +73,36 @@ export class TableCopyWriter {
   }
 }
 
-/** Complete copies, oldest first. */
+export type FoundCopy = TableCopy & { readonly folder: SealedFolder };
+
+/**
+ * Complete copies, oldest first.
+ * @param folders encrypted copies of a table have another one than plain copies
+ */
 export async function listTableCopies(
-  folder: SealedFolder,
+  folders: readonly SealedFolder[],
   signal: AbortSignal,
-): Promise<readonly TableCopy[]> {
-  const copies = await readListed({
+): Promise<readonly FoundCopy[]> {
+  const copies: FoundCopy[] = [];
+  for (const folder of folders) copies.push(...(await copiesIn(folder, signal)));
+  return copies.toSorted((a, b) => Date.parse(a.takenAt) - Date.parse(b.takenAt));
+}
+
+function copiesIn(folder: SealedFolder, signal: AbortSignal): Promise<readonly FoundCopy[]> {
+  return readListed({
     list: async () => matching(await folder.vault.list(folder.folder, signal), manifestName),
-    async read(id): Promise<TableCopy> {
+    async read(id): Promise<FoundCopy> {
       const content: unknown = JSON.parse((await read(folder, `${id}/manifest`, signal)).toString('utf8'));
-      if (Value.Check(Manifest, content)) return { id, ...content };
+      if (Value.Check(Manifest, content)) return { ...content, id, folder };
       const what = `${folder.vault.description}: this version cannot read ${folder.folder}/${id}`;
       throw new KlusterError('backup_damaged', what);
     },
   });
-  return copies.toSorted((a, b) => Date.parse(a.takenAt) - Date.parse(b.takenAt));
 }
 
 /** The text of a copy, in parts. */
 export async function* readTableCopy(
-  folder: SealedFolder,
-  { id, parts }: TableCopy,
+  { folder, id, parts }: FoundCopy,
   signal: AbortSignal,
 ): AsyncGenerator<Buffer> {
   for (let number = 0; number < parts; number += 1) yield read(folder, partOf(id, number), signal);

@@ -47,7 +47,7 @@ const kinds: readonly Kind[] = [
     name: 'copies of tables',
     store: (place, number) =>
       new TableCopyWriter(place, String(number), signal).finish({ tables: 't', takenAt: takenAt(number) }),
-    list: (place) => listTableCopies(place, signal),
+    list: (place) => listTableCopies([place], signal),
   },
 ];
 

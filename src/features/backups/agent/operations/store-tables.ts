@@ -34,6 +34,8 @@ const Passwords = Type.Object({ compute: Type.String(), storage: Type.String() }
 
 const Request = Type.Object({
   place: BackupPlace,
+  /** Has the copies from before the encryption was turned on or off. */
+  formerPlace: Type.Optional(BackupPlace),
   /** Id of the copy. */
   copy: Type.String(),
   /** The name in requests, such as `postgres_$$_public.t1`. */
@@ -62,13 +64,26 @@ export const storeTablesOperation = defineOperation({
   subject: ({ place, name }) => `copies of ${name} in ${place.folder}`,
   run: (context, request) =>
     withBackupPlace(request.place, context.secret, async (folder) => {
-      const { signal } = context;
       const copy = await store(context, request, folder);
-      const kept = keptImages(await listTableCopies(folder, signal), request.retention, new Date());
-      await removeOtherTableCopies(folder, kept, signal);
+      const prune = (...former: readonly SealedFolder[]): Promise<void> =>
+        removeOld([folder, ...former], request.retention, context.signal);
+      const { formerPlace } = request;
+      await (formerPlace === undefined ? prune() : withBackupPlace(formerPlace, context.secret, prune));
       return { bytes: copy.bytes, takenAt: copy.takenAt };
     }),
 });
+
+async function removeOld(
+  folders: readonly SealedFolder[],
+  retention: Request['retention'],
+  signal: AbortSignal,
+): Promise<void> {
+  const kept = keptImages(await listTableCopies(folders, signal), retention, new Date());
+  for (const folder of folders) {
+    const keptThere = kept.filter((copy) => copy.folder === folder);
+    await removeOtherTableCopies(folder, keptThere, signal);
+  }
+}
 
 async function store(context: OperationContext, request: Request, folder: SealedFolder): Promise<TableCopy> {
   const { signal, secret, report } = context;

@@ -9,6 +9,7 @@ import { listTableCopies, readTableCopy, type TableCopy } from '../../vault/tabl
 import { homeOf, type CliContext, type GlobalOptions } from '../../../../control/cli/context.ts';
 import { usageError } from '../../../../control/cli/exit.ts';
 import { findCluster, withCatalog } from '../../../../control/cli/server-access.ts';
+import { installationSecret } from '../../../../control/manager/secrets.ts';
 import { withStoredFolder } from '../stored-folder.ts';
 
 interface FetchOptions extends GlobalOptions {
@@ -44,7 +45,8 @@ export function addFetchTableCommand(program: Command, context: CliContext): voi
       const { id, name: clusterName } = await findCluster(catalog, options.cluster, signal);
       const all = await catalog.database.read((sql) => catalog.tableBackups.list(sql, id), signal);
       const one = all.find((backup) => names.has(backup.tables) && backup.storage !== '');
-      if (one !== undefined) return { ...one, clusterName };
+      const key = await catalog.database.read((sql) => catalog.backupKeys.find(sql, id), signal);
+      if (one !== undefined) return { ...one, clusterName, isEncrypted: key !== undefined };
       const known = all.map((backup) => backup.tables).join(', ');
       throw new KlusterError(
         'backups_not_found',
@@ -52,15 +54,18 @@ export function addFetchTableCommand(program: Command, context: CliContext): voi
       );
     });
     const source = { ...found, folderOf: (secret: string) => tableCopiesFolder(secret, found) };
+    const plain = tableCopiesFolder(await installationSecret(home), { ...found, isEncrypted: false });
     await withStoredFolder(home, source, signal, async (folder) => {
-      const copies = await listTableCopies(folder, signal);
+      // A cluster with a key can have copies from times without encryption too.
+      const others = found.isEncrypted ? [{ ...folder, folder: plain, key: null }] : [];
+      const copies = await listTableCopies([folder, ...others], signal);
       const copy = copies.findLast(({ takenAt }) => Date.parse(takenAt) * 1000 <= until);
       if (copy === undefined)
         throw new KlusterError(
           'backups_not_found',
           `${tables} has copies of: ${copies.map(timeOf).join(', ')}`,
         );
-      await pipeline(readTableCopy(folder, copy, signal), terminal.stdout, { end: false });
+      await pipeline(readTableCopy(copy, signal), terminal.stdout, { end: false });
     });
   });
 }

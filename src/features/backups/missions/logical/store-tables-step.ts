@@ -1,6 +1,7 @@
 import Type from 'typebox';
 import { runOperation } from '../../../../base/client/agent-operation.ts';
 import { parseTables, type NamedTables } from '../../../../base/core/parameters/table-name.ts';
+import type { JsonObject } from '../../../../base/core/json.ts';
 import { tableCopiesFolder } from '../../../../base/core/backups/folders.ts';
 import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { clusterId, type ClusterId } from '../../../../base/core/ids.ts';
@@ -82,18 +83,20 @@ async function store(context: Context, { prepared, entry, comp }: Storing): Prom
     throw new KlusterError('tables_not_found', `there is no table ${entry.tables}`);
   const { clusterName, isEncrypted, storage } = prepared;
   const id = clusterId(prepared.clusterId);
-  const folder = tableCopiesFolder(services.installationSecret, {
-    clusterName,
-    tables: entry.tables,
-    isEncrypted,
-  });
   const accounts = await readClusterAccounts(services, id, signal);
   const passwords = { compute: accounts.compute_superuser.password, storage: accounts.management.password };
   const host = services.agents.of(comp);
-  const { database, backupRetentions } = services.catalog;
+  const placeOf = (encrypted: boolean): Promise<JsonObject> => {
+    const copies = { clusterName, tables: entry.tables, isEncrypted: encrypted };
+    const folder = tableCopiesFolder(services.installationSecret, copies);
+    return sealedPlace(context, host, { storage, folder, keyOf: encrypted ? id : null });
+  };
+  const { database, backupKeys, backupRetentions } = services.catalog;
+  const hasKey = (await database.read((sql) => backupKeys.find(sql, id), signal)) !== undefined;
   const retention = await database.read((sql) => backupRetentions.of(sql, id), signal);
   const request = {
-    place: await sealedPlace(context, host, { storage, folder, keyOf: isEncrypted ? id : null }),
+    place: await placeOf(isEncrypted),
+    ...(hasKey && { formerPlace: await placeOf(!isEncrypted) }),
     copy: `job${String(jobId)}`,
     name: entry.tables,
     from: databaseOf(comp, accounts.compute_superuser.user, named.database),
