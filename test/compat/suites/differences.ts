@@ -17,10 +17,6 @@ const differences: readonly Difference[] = [
     text: 'Times after the year 9999 [cannot be stored](../sql/queries.md#types). With `USE_TZ = False` and a time zone west of UTC, Django needs such a time for cache entries that never expire.',
     sign: /shards cannot store|DBCacheTests\.test_(?:forever_timeout|has_key)$/u,
   },
-  {
-    text: 'An index of the method `hash` becomes a `btree`.',
-    sign: /SchemaTests\.test_hash_(?:index|parameters)$/u,
-  },
 ];
 
 /** Undefined if no known difference explains the failure. */

@@ -24,6 +24,8 @@ const leftOut = new Set([
   'templates',
   '__pycache__',
 ]);
+/** It uses no database, and asserts times of Python, which other work on the machine disturbs. */
+const timed = 'serializers.test_deserialization.TestDeserializer.test_crafted_xml_performance';
 /** Django creates the tables of all applications of a part first. One that it cannot create would stop the others. */
 const applicationsInPart = 24;
 const deadlineMs = 30 * 60_000;
@@ -50,7 +52,7 @@ function settingsFor({ hostaddr: HOST, port: PORT, user: USER, password: PASSWOR
 function failuresIn(printed: string): readonly Failure[] {
   return printed.split(/^={70}\n/mu).flatMap((error) => {
     const test = /^(?:ERROR|FAIL): \S+ \(([\w.]+)\)/u.exec(error)?.[1];
-    return test === undefined ? [] : [{ test, error }];
+    return test === undefined || test === timed ? [] : [{ test, error }];
   });
 }
 
