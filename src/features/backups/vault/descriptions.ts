@@ -11,7 +11,7 @@ const lockName = 'key';
 
 /**
  * Replaces the description of a cluster's backups in the storage.
- * @param lock the key, locked by `lockKey`; null if the cluster never had one
+ * @param lock the key, locked by `lockKey`; null if the description is not encrypted
  */
 export async function putDescription(
   place: SealedFolder,
@@ -61,8 +61,7 @@ async function findOne(
   const lock = await vault.get(`${folder}/${lockName}`, signal);
   const none = { folder, description: null, key: null, lock };
   const key = lock === null || text === null ? null : await unlockKey(lock, text);
-  if (lock !== null && key === null)
-    return { ...none, reason: text === null ? 'it is encrypted: give its key' : 'it has another key' };
+  if (lock !== null && text !== null && key === null) return { ...none, reason: 'it has another key' };
   // Refused, because anybody with write access to the storage could have created an unencrypted description.
   if (lock === null && text !== null) return { ...none, reason: 'it is not encrypted: leave out the key' };
   try {
@@ -70,9 +69,13 @@ async function findOne(
     const description: unknown = JSON.parse(content?.toString('utf8') ?? 'null');
     if (!Value.Check(BackupDescription, description))
       return { ...none, reason: 'this version cannot read its format' };
-    return { folder, description, reason: '', key, lock };
+    // The locked key stays when the encryption is turned off.
+    return { folder, description, reason: '', key, lock: key === null ? null : lock };
   } catch (error) {
     if (!(error instanceof KlusterError) || !error.kind.startsWith('backup_')) throw error;
-    return { ...none, reason: errorText(error) };
+    return {
+      ...none,
+      reason: lock !== null && key === null ? 'it is encrypted: give its key' : errorText(error),
+    };
   }
 }

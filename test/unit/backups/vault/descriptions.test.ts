@@ -25,6 +25,17 @@ test('encrypted backups are only visible with the newest key', async () => {
     expect(await findDescriptions(vault, text, signal)).toMatchObject([{ description: null, key: null }]);
 });
 
+test('backups are visible without the key when none of them is encrypted any more', async () => {
+  const vault = new MemoryVault();
+  const key = randomBytes(32);
+  await putDescription({ vault, folder, key }, description, await lockKey(key, 'forgotten'), signal);
+  expect(await findDescriptions(vault, null, signal)).toMatchObject([
+    { reason: 'it is encrypted: give its key' },
+  ]);
+  await putDescription({ vault, folder, key: null }, description, null, signal);
+  expect(await findDescriptions(vault, null, signal)).toMatchObject([{ description, key: null, lock: null }]);
+});
+
 test('a forged description without a key is refused if a key is given', async () => {
   const vault = new MemoryVault();
   const key = randomBytes(32);

@@ -17,23 +17,24 @@ export async function describeBackups(
   const owned = await catalog.database.read((sql) => catalog.backupKeys.find(sql, id), signal);
   for (const storage of new Set(backups.map((backup) => backup.storage))) {
     const { address } = await requirePlace(services, storage, signal);
-    const place = { address, folder: descriptionFolder(services, name), key: owned?.key ?? null };
+    const stored = backups.filter((backup) => backup.storage === storage);
+    // Nobody keeps a key that no backup needs.
+    const used = owned?.isUsed === true || stored.some(({ isEncrypted }) => isEncrypted) ? owned : undefined;
+    const place = { address, folder: descriptionFolder(services, name), key: used?.key ?? null };
     const description: BackupDescription = {
       format: 1,
       cluster: { id, name, nickName },
-      backups: backups
-        .filter((backup) => backup.storage === storage)
-        .map(({ takenAt, series, isEncrypted, images }) => ({
-          takenAt: takenAt.toISOString(),
-          series,
-          isEncrypted,
-          images: [...images],
-        })),
+      backups: stored.map(({ takenAt, series, isEncrypted, images }) => ({
+        takenAt: takenAt.toISOString(),
+        series,
+        isEncrypted,
+        images: [...images],
+      })),
     };
     const request = {
       place: sealPlace(metadata.operations, place),
       description,
-      lock: owned?.lock.toString('base64') ?? null,
+      lock: used?.lock.toString('base64') ?? null,
     };
     const order = { name: `describe-${name}`, kind: 'describe-backups', request };
     await runOnce(metadata.operations, order, signal);
