@@ -15,6 +15,7 @@ const due = (id: number): ScheduledCluster => ({
   series: '',
   isEncrypted: false,
   trial: null,
+  failedTrials: 0,
   verifiedAt: null,
   storage: 'nas',
   period: '01:00:00-02:00:00',

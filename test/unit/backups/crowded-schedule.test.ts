@@ -12,6 +12,7 @@ const backedUp = (id: number, hoursAgo: number): ScheduledCluster => ({
   series: '',
   isEncrypted: false,
   trial: null,
+  failedTrials: 0,
   verifiedAt: null,
   storage: 'nas',
   period: '01:00:00-02:00:00',

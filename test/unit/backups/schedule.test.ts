@@ -13,6 +13,7 @@ const cluster = (
   series: '',
   isEncrypted: false,
   trial: null,
+  failedTrials: 0,
   verifiedAt: null,
   storage: 'local',
   period: '01:00:00-02:00:00',
@@ -46,6 +47,15 @@ test.each([
   ],
 ])('a cluster is backed up %s', (_, now, one, due) => {
   expect(isDue(one, false, new Date(now))).toBe(due);
+});
+
+test('a backup that has failed its test is replaced at once, but its failed replacement only later', () => {
+  const now = new Date('2026-12-17T03:00:00Z');
+  const trial = { at: now, error: 'an index is corrupt', seconds: 1 };
+  const failed = { ...cluster('2026-12-17T02:50:00Z', '2026-12-17T02:40:00Z'), trial };
+  expect(isDue({ ...failed, failedTrials: 1 }, false, now)).toBe(true);
+  expect(isDue({ ...failed, failedTrials: 2 }, false, now)).toBe(false);
+  expect(isDue({ ...failed, failedTrials: 2 }, false, new Date('2026-12-18T01:30:00Z'))).toBe(true);
 });
 
 test('a gap in the binary logs causes a backup at once, but a failed one is not repeated at once', () => {

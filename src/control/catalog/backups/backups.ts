@@ -91,6 +91,8 @@ export interface ScheduledCluster extends BackupSeries {
   readonly lacksShard: boolean;
   /** Test restore of the newest backup. */
   readonly trial: Backup['trial'];
+  /** How many of its backups have failed their test in the last six hours. */
+  readonly failedTrials: number;
   /** When a test restore succeeded last, also of an older backup; null if none did. */
   readonly verifiedAt: Date | null;
   /** Time of the last request for a backup; null if it was long ago. */
@@ -189,6 +191,9 @@ export class Backups {
               newest.trial, newest.tried_at, newest.images,
               (SELECT MAX(good.tried_at) FROM kluster_backups AS good
                 WHERE good.cluster_id = newest.cluster_id AND JSON_VALUE(good.trial, '$.error') = '') AS verified_at,
+              (SELECT COUNT(*) FROM kluster_backups AS bad
+                WHERE bad.cluster_id = newest.cluster_id AND JSON_VALUE(bad.trial, '$.error') <> ''
+                  AND bad.tried_at > UTC_TIMESTAMP() - INTERVAL 6 HOUR) AS failed_trials,
               (SELECT MIN(coldbackup_period) FROM shards WHERE db_cluster_id = newest.cluster_id) AS period,
               attempt.attempted_at,
               EXISTS (SELECT 1 FROM shards WHERE shards.db_cluster_id = newest.cluster_id
@@ -209,6 +214,7 @@ export class Backups {
         backedUpAt: oldestOf(imagesOf(row)),
         lacksShard: numberOf(row, 'lacks_shard') === 1,
         trial: parseTrial(row),
+        failedTrials: numberOf(row, 'failed_trials'),
         verifiedAt: textOrNull(row, 'verified_at') === null ? null : dateOf(row, 'verified_at'),
         attemptedAt: textOrNull(row, 'attempted_at') === null ? null : dateOf(row, 'attempted_at'),
       }),

@@ -27,7 +27,10 @@ const isRestorable = (cluster: ScheduledCluster, hasGap: boolean): boolean =>
  */
 export function isDue(cluster: ScheduledCluster, hasGap: boolean, now: Date): boolean {
   const { period, backedUpAt, attemptedAt } = cluster;
-  if (isRestorable(cluster, hasGap) && backedUpAt >= latestTurn(period, cluster.id, now)) return false;
+  // A backup after a failed test stores everything again. If it fails too, more of them would only fill the storage.
+  const isFutile = cluster.failedTrials > 1 && cluster.trial !== null && cluster.trial.error !== '';
+  const canWait = isFutile || isRestorable(cluster, hasGap);
+  if (canWait && backedUpAt >= latestTurn(period, cluster.id, now)) return false;
   // An attempt before the last backup is the one that made this backup.
   if (attemptedAt === null || attemptedAt <= backedUpAt) return true;
   return now.getTime() - attemptedAt.getTime() >= againMs;
