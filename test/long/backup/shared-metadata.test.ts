@@ -118,12 +118,18 @@ test(
         await installation.done('logical_backup', { ...cluster, db_table: table });
         return new Date().toISOString();
       };
-      const fetched = async (time: string): Promise<string | undefined> => {
-        const chosen = ['--cluster', cluster.cluster_id, '--db-table', table, '--time', time];
+      const fetched = async (time: string, ...more: readonly string[]): Promise<string | undefined> => {
+        const chosen = ['--cluster', cluster.cluster_id, '--db-table', table, '--time', time, ...more];
         return /^\w+day$/m.exec(await succeeds(installation.home.directory, 'fetch-table', ...chosen))?.[0];
       };
       const times = [await copy('monday', '0'), await copy('tuesday', '1'), await copy('wednesday', '0')];
-      expect(await Promise.all(times.map(fetched))).toEqual(['monday', 'tuesday', 'wednesday']);
+      // The only backup of the cluster is from Monday.
+      expect(await succeeds(installation.home.directory, 'backup', 'list')).not.toContain('give its key');
+      expect(await Promise.all(times.map((time) => fetched(time)))).toEqual([
+        'monday',
+        'tuesday',
+        'wednesday',
+      ]);
 
       const manifests = async (): Promise<readonly string[]> =>
         (await readdir(path, { recursive: true })).filter((name) => /\/tables\/.*manifest$/.test(name));
@@ -133,6 +139,8 @@ test(
         [cluster.cluster_id],
       );
       await copy('thursday', '1');
+      await expect(fetched(times[2] ?? '')).rejects.toThrow('add --unencrypted');
+      expect(await fetched(times[2] ?? '', '--unencrypted')).toBe('wednesday');
       await copy('friday', '1');
       const encrypted: unknown = expect.stringContaining('-encrypted/');
       expect(await manifests()).toEqual([encrypted, encrypted]);

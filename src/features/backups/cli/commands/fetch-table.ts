@@ -16,6 +16,7 @@ interface FetchOptions extends GlobalOptions {
   readonly cluster: string;
   readonly dbTable: string;
   readonly time?: string;
+  readonly unencrypted?: boolean;
 }
 
 /** `kluster fetch-table`: writes a copy that logical_backup has made as SQL text. */
@@ -29,7 +30,8 @@ export function addFetchTableCommand(program: Command, context: CliContext): voi
     )
     .requiredOption('--cluster <id or name>', 'the cluster (id, name or nick name)')
     .requiredOption('--db-table <name>', 'the name in logical_backup, such as postgres.public.orders')
-    .option('--time <time>', 'the newest copy before this time, in UTC');
+    .option('--time <time>', 'the newest copy before this time, in UTC')
+    .option('--unencrypted', 'accept a copy from before the encryption was turned on');
   command.action(async () => {
     const options = command.optsWithGlobals<FetchOptions>();
     const { dbTable: tables, time } = options;
@@ -46,7 +48,8 @@ export function addFetchTableCommand(program: Command, context: CliContext): voi
       const all = await catalog.database.read((sql) => catalog.tableBackups.list(sql, id), signal);
       const one = all.find((backup) => names.has(backup.tables) && backup.storage !== '');
       const key = await catalog.database.read((sql) => catalog.backupKeys.find(sql, id), signal);
-      if (one !== undefined) return { ...one, clusterName, isEncrypted: key !== undefined };
+      if (one !== undefined)
+        return { ...one, clusterName, isEncrypted: key !== undefined, isProtected: one.isEncrypted };
       const known = all.map((backup) => backup.tables).join(', ');
       throw new KlusterError(
         'backups_not_found',
@@ -64,6 +67,11 @@ export function addFetchTableCommand(program: Command, context: CliContext): voi
         throw new KlusterError(
           'backups_not_found',
           `${tables} has copies of: ${copies.map(timeOf).join(', ')}`,
+        );
+      // Anybody with write access to the storage could have made it.
+      if (found.isProtected && copy.folder.key === null && options.unencrypted !== true)
+        throw usageError(
+          `the copy of ${timeOf(copy)} is not encrypted, unlike the last one that was made: if you trust the storage, add --unencrypted`,
         );
       await pipeline(readTableCopy(copy, signal), terminal.stdout, { end: false });
     });
