@@ -1,8 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { createConnection, type Connection } from 'mysql2/promise';
 import { Client } from 'pg';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { clusterScope } from '../../src/control/catalog/trust/credentials.ts';
 import { GtidSet } from '../../src/base/core/gtid-set.ts';
 import { clusterId } from '../../src/base/core/ids.ts';
@@ -176,7 +177,21 @@ describe('a group that elects another primary', () => {
     },
   );
 
-  it('keeps open sessions of compute nodes, which continue with the new primary', async () => {
+  const lockers: Connection[] = [];
+
+  /** A reader on a secondary, which would keep all writers out if this member were elected. */
+  async function lockInfo({ hostaddr: host, port }: StorageNodeJson): Promise<void> {
+    const { user, password } = await installation.account(clusterScope(clusterId(1)), 'management');
+    const locker = await createConnection({ host, port, user, password });
+    locker.on('error', () => undefined);
+    lockers.push(locker);
+    onTestFinished(() => locker.destroy());
+    const table = '`postgres_$$_public`.info';
+    await expect.poll(async () => (await locker.query(`SELECT 1 FROM ${table}`))[0], patient).not.toEqual([]);
+    await locker.query(`LOCK TABLES ${table} READ`);
+  }
+
+  it('keeps open sessions of compute nodes, which continue with the new primary, whoever has locked it', async () => {
     const [cluster] = (await installation.client.status()).clusters;
     const comp = cluster?.comps[0];
     const old = await source();
@@ -193,6 +208,8 @@ describe('a group that elects another primary', () => {
     try {
       await session.query('CREATE TABLE info (at text, what text)');
       await session.query("INSERT INTO info VALUES ('before', 'failover')");
+
+      for (const member of (await nodes()).filter(({ role }) => role !== 'source')) await lockInfo(member);
 
       await installation.stopAgent(old.hostaddr);
       process.kill(old.pid, 'SIGKILL');
@@ -213,11 +230,23 @@ describe('a group that elects another primary', () => {
         .toBe('written');
       await expect.poll(async () => (await source()).hostaddr, patient).not.toBe(old.hostaddr);
 
+      for (const locker of lockers.splice(0)) locker.destroy();
+
       await installation.startAgent(old.hostaddr);
       await expect.poll(everyNode, patient).toEqual(['active', 'active', 'active']);
+      await lockInfo(old);
+      const elected = await source();
+      await installation.done('manual_switch', {
+        cluster_id: 1,
+        shard_id: cluster?.shards[0]?.shard_id,
+        master_hostaddr: `${elected.hostaddr}_${String(elected.port)}`,
+        assign_hostaddr: `${old.hostaddr}_${String(old.port)}`,
+      });
+      await session.query("INSERT INTO info VALUES ('later', 'switchover')");
       expect((await session.query('SELECT DISTINCT at FROM info ORDER BY 1')).rows).toEqual([
         { at: 'after' },
         { at: 'before' },
+        { at: 'later' },
       ]);
     } finally {
       await session.end();

@@ -8,16 +8,21 @@ import { partly } from '../../support/fakes/partly.ts';
 const rowLock = { connection: 7, user: 'reporter', host: 'a', seconds: 1, type: 'ROW', name: 't', held: 'S' };
 
 test.concurrent.for([
-  ['a replica', { channel: { applyingMs: 600_000 } }, true],
-  ['a member of a group', { groupApplyingMs: 600_000 }, true],
-  ['a member of a group', { groupApplyingMs: 60_000 }, false],
-] as const)('a client that blocks %s with %j is disconnected: %s', async ([, answer, expected]) => {
+  ['a client', { channel: { applyingMs: 600_000 } }, true],
+  ['a client', { groupApplyingMs: 600_000 }, true],
+  ['a client', { groupApplyingMs: 60_000 }, false],
+  ['a move', { channel: { applyingMs: 600_000 } }, false],
+] as const)('%s that blocks a node with %j is disconnected: %s', async ([blocker, answer, expected]) => {
   const sent: string[] = [];
   const send = (text: string) => {
     sent.push(text);
     return Promise.resolve(text.includes('data_lock_waits') ? [rowLock] : []);
   };
-  const session = partly<SqlSession>({ query: send, execute: (text) => send(text).then(() => ({})) });
+  const session = partly<SqlSession>({
+    query: send,
+    rows: () => Promise.resolve([{ held: blocker === 'a move' ? rowLock.connection : 0 }]),
+    execute: (text) => send(text).then(() => ({})),
+  });
   const context = partly<RepairContext>({
     access: { mysql: (_node, _signal, work) => work(session), computeUser: 'kluster_compute' },
     logger: { warn: () => undefined },

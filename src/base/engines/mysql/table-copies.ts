@@ -235,8 +235,13 @@ const heldLock = 'kluster_files_held';
 
 /** Such a replica cannot be cloned: a clone waits for the XA transactions that wait behind the locks. */
 export async function isHeldStill(session: SqlSession): Promise<boolean> {
-  const [row] = await session.rows('SELECT IS_USED_LOCK(?) IS NOT NULL AS held', [heldLock]);
-  return row !== undefined && numberOf(row, 'held') === 1;
+  return (await stillHolder(session)) !== 0;
+}
+
+/** The connection of `holdStill`; 0 without one. */
+export async function stillHolder(session: SqlSession): Promise<number> {
+  const [row] = await session.rows('SELECT COALESCE(IS_USED_LOCK(?), 0) AS held', [heldLock]);
+  return row === undefined ? 0 : numberOf(row, 'held');
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   disconnectHolders,
   writeBlockers,
 } from '../../../base/engines/mysql/replication/lock-holders.ts';
+import { stillHolder } from '../../../base/engines/mysql/table-copies.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
 import type { NodeCheck } from '../observe/observe-node.ts';
 import type { RepairContext } from './repair-context.ts';
@@ -23,6 +24,8 @@ export interface Applying {
   readonly patienceMs?: number;
   /** Disconnects only compute nodes. */
   readonly onlyReaders?: boolean;
+  /** Leaves a move that copies files. It needs its locks for hours, and would start again. */
+  readonly sparesMoves?: boolean;
 }
 
 const defaultPatienceMs = 200;
@@ -58,15 +61,17 @@ export async function freeingApplier<T>(
 }
 
 async function free(
-  { access, node, told, patienceMs = defaultPatienceMs, onlyReaders = false }: Applying,
+  { access, node, told, patienceMs = defaultPatienceMs, onlyReaders = false, sparesMoves = false }: Applying,
   signal: AbortSignal,
 ): Promise<void> {
   await sleep(patienceMs, signal);
   await access.mysql(node, signal, async (session) => {
     let before: ReadonlySet<number> = new Set();
     while (!signal.aborted) {
-      const found = (await applierBlockers(session)).filter(
-        ({ user }) => !onlyReaders || user === access.computeUser,
+      const blockers = await applierBlockers(session);
+      const spared = sparesMoves ? await stillHolder(session) : 0;
+      const found = blockers.filter(
+        ({ user, connection }) => connection !== spared && (!onlyReaders || user === access.computeUser),
       );
       const staying = found.filter(({ connection }) => before.has(connection));
       await disconnectHolders(session, staying);
@@ -87,29 +92,37 @@ const laggingMs = 600_000;
 /** In ms; short, because a failover of the shard waits for it. The next check of the shard continues. */
 const lagCheckMs = 1000;
 
+/** For work without a job or a failover, which would have a history of its own. */
+export const toldIn =
+  ({ logger, shard }: Pick<RepairContext, 'logger' | 'shard'>): Applying['told'] =>
+  (text) =>
+    logger.warn({ shard: shard.name, cluster: shard.clusterId }, text);
+
 /**
  * Frees the appliers of replicas that have been blocked by a client's lock for a long time. Reads of compute nodes are
  * disconnected sooner, because they go on at the primary.
  */
 export async function freeLagging(
-  { access, logger, shard }: Pick<RepairContext, 'access' | 'logger' | 'shard'>,
+  context: Pick<RepairContext, 'access' | 'logger' | 'shard'>,
   checks: readonly NodeCheck[],
   signal: AbortSignal,
 ): Promise<void> {
-  const told = (text: string): void => logger.warn({ shard: shard.name, cluster: shard.clusterId }, text);
+  const { access } = context;
+  const told = toldIn(context);
   await Promise.all(
     checks.map(async ({ node, answer }) => {
       const applyingMs = Math.max(answer?.channel?.applyingMs ?? 0, answer?.groupApplyingMs ?? 0);
       if (applyingMs < slowApplyMs) return;
       const look = (): Promise<unknown> => sleep(lagCheckMs, signal);
-      await freeingApplier({ access, node, told, onlyReaders: applyingMs < laggingMs }, look, signal);
+      const onlyReaders = applyingMs < laggingMs;
+      await freeingApplier({ access, node, told, onlyReaders, sparesMoves: true }, look, signal);
     }),
   );
 }
 
 /**
  * Disconnects clients that hold read locks on the future primary, because every write would wait for them.
- * Call it before the node accepts writes; later locks are not the manager's business.
+ * Call it before the node accepts writes, or right after a group has elected it; later locks are not the manager's business.
  */
 export async function makeRoomForWrites(session: SqlSession, told: Applying['told']): Promise<void> {
   try {

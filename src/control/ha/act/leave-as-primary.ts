@@ -15,6 +15,7 @@ import {
 import { disconnectClients } from '../../../base/engines/mysql/session/clients.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
 import { PhaseClock } from './phase-clock.ts';
+import { makeRoomForWrites } from './free-applier.ts';
 import { Rerouting } from './rerouting.ts';
 import { sessionOf } from './shard-context.ts';
 import type { Switchover, SwitchoverResult } from './switch-over.ts';
@@ -32,7 +33,7 @@ const rerouteMs = 2000;
  * If this fails or the manager dies, the health loop opens the old primary again, or records the elected one.
  */
 export async function leaveAsPrimary(switchover: Switchover, signal: AbortSignal): Promise<SwitchoverResult> {
-  const { context, old, target, at } = switchover;
+  const { context, old, target, at, told } = switchover;
   const { access, ledger } = context;
   const leave = async (opened: readonly PromiseSettledResult<SqlSession>[]): Promise<SwitchoverResult> => {
     const [closing, control, successor] = [sessionOf(opened[0]), sessionOf(opened[1]), sessionOf(opened[2])];
@@ -40,6 +41,7 @@ export async function leaveAsPrimary(switchover: Switchover, signal: AbortSignal
     const weight = await setElectionWeight(successor, 100);
     try {
       await rerouting.ready();
+      await makeRoomForWrites(successor, told);
       const clock = new PhaseClock();
       await withBranchLock(closing, () => {
         clock.start();

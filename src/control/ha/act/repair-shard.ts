@@ -16,6 +16,7 @@ import { FailOverLog } from './fail-over-log.ts';
 import { failOver } from './fail-over.ts';
 import { killServer } from './fence.ts';
 import { follow } from './follow.ts';
+import { makeRoomForWrites, toldIn } from './free-applier.ts';
 import { openPrimary } from './open-primary.ts';
 import { pushTopology } from './push-topology.ts';
 import { requestRebuild } from './rebuild-request.ts';
@@ -70,7 +71,13 @@ export async function repairShard(
       // A group that was closed while it was down has opened its primary for everybody.
       return isClosed(context.cluster) ? closeUnlessOpened(context, action.node, signal) : undefined;
     case 'record_primary':
-      return recordElected(context, action.node, signal);
+      await recordElected(context, action.node, signal);
+      return access.mysql(
+        action.node,
+        signal,
+        (session) => makeRoomForWrites(session, toldIn(context)),
+        closeLimits,
+      );
   }
 }
 

@@ -5,6 +5,7 @@ import { serverUuid } from '../../../base/engines/mysql/replication/gtid.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
 import { sessionOf } from './shard-context.ts';
 import { PhaseClock } from './phase-clock.ts';
+import { makeRoomForWrites } from './free-applier.ts';
 import { Rerouting } from './rerouting.ts';
 import type { Switchover, SwitchoverResult } from './switch-over.ts';
 
@@ -19,7 +20,7 @@ const rerouteMs = 2000;
  * primary and records it.
  */
 export async function switchGroup(
-  { context, old, target, at }: Switchover,
+  { context, old, target, at, told }: Switchover,
   signal: AbortSignal,
 ): Promise<SwitchoverResult> {
   const { access, ledger } = context;
@@ -29,6 +30,7 @@ export async function switchGroup(
       await rerouting.ready();
       const clock = new PhaseClock();
       const uuid = await serverUuid(sessionOf(successor));
+      await makeRoomForWrites(sessionOf(successor), told);
       clock.start();
       await electPrimary(sessionOf(former), uuid, electionSeconds);
       clock.mark('elected');
