@@ -115,6 +115,8 @@ export interface ManagerGroup {
   handOver(to: ManagerPeer): Promise<void>;
   /** Lets another manager give up the lead of etcd, so that no election is needed when its machine goes down. */
   relieve(peer: ManagerPeer): Promise<void>;
+  /** Makes the open invitations for managers invalid. */
+  endInvitations(): Promise<void>;
   readonly authority: ManagersAuthority;
 }
 

@@ -161,6 +161,14 @@ export class Peers implements OtherManagers, ManagerGroup {
     return isTaken ? entry.value : undefined;
   }
 
+  async endInvitations(): Promise<void> {
+    if (!this.exist) return;
+    const { etcd, leaderLease } = await this.#leading();
+    const keys = [...(await etcd.entries({ local: false })).keys()];
+    for (const key of keys.filter((one) => one.startsWith('invitation/')))
+      await leaderLease.change([], [{ key, value: null }]);
+  }
+
   /** Sets the proof that this manager leads; undefined when it no longer leads. */
   setLease(leaderLease: LeaderLease | undefined): void {
     this.#leaderLease = leaderLease;

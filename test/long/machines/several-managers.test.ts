@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import type { Agent } from '../../../src/agent/agent.ts';
+import { acceptInvitation } from '../../../src/control/manager/join.ts';
 import { ManagerClient } from '../../../src/base/client/manager.ts';
 import type { JsonObject } from '../../../src/base/core/json.ts';
 import { certificateFiles } from '../../../src/control/leadership/certificates.ts';
@@ -135,10 +136,12 @@ async function replaceSecrets(removed: ManagerOfSeveral, { config, home }: Manag
   ];
   expect(await opened()).toEqual([true, true, true]);
   await client.createToken({ name: 'unknown', role: 'admin' });
+  const invitation = await client.invite();
   const { status, error, notes } = await runJob(client, 'rotate_secrets', {});
   expect([status, error?.message]).toEqual(['done', undefined]);
   expect(notes).toEqual([expect.stringContaining('kluster token list')]);
   expect(await opened()).toEqual([false, false, false]);
+  await expect(acceptInvitation(invitation, AbortSignal.timeout(60_000))).rejects.toThrow('was used before');
   await removed.end();
   // The second manager accepts HTTPS only, also through others.
   if ((await leader()) !== managers[0]) expect((await transfer(managers[0])).status).toBe('done');

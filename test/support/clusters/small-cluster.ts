@@ -231,6 +231,7 @@ async function build(place: SmallClusterPlace, cleanups: Cleanup[]): Promise<Sma
       remove: notHere,
       handOver: notHere,
       relieve: notHere,
+      endInvitations: notHere,
       authority: { identities: notHere, finish: notHere, prepare: notHere, keep: notHere, adopt: notHere },
     },
   };

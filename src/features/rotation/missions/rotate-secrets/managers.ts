@@ -32,6 +32,8 @@ export const prepareManagers: Step<Services> = {
   deadlineMs,
   retry: restartRetry,
   async run({ services, signal }) {
+    // A thief could have made one, and would get the new secrets for it.
+    await services.managers.endInvitations();
     const keys = await knownManagers(services, signal);
     return { authority: await services.managers.authority.prepare(keys, signal) };
   },
