@@ -1,9 +1,8 @@
-import type { ComputeNodeId, JobId } from '../../base/core/ids.ts';
+import type { JobId } from '../../base/core/ids.ts';
 import { quoteIdentifier } from '../../base/engines/mysql/session/quote.ts';
 import { scramVerifier } from '../../base/engines/postgres/scram.ts';
 import { xpanelRole } from '../../base/engines/postgres/xpanel-role.ts';
-import type { SqlSession } from '../../base/engines/sql.ts';
-import type { Credential } from './trust/credentials.ts';
+import { numberOf, textOf, type SqlRow, type SqlSession } from '../../base/engines/sql.ts';
 import { metadataDatabaseName } from './database/database.ts';
 import type { Sql } from './database/sql.ts';
 
@@ -82,6 +81,7 @@ export async function defineXpanelMetadata(session: SqlSession): Promise<void> {
   await session.query(
     `UPDATE ${quoteIdentifier(metadataDatabaseName)}.server_nodes SET node_stats = DEFAULT WHERE hostaddr = 'pseudo_server_useless'`,
   );
+  await hidePasswords(session);
   await session.query(`GRANT kluster_monitor, ${xpanelRole} TO pgx`);
   await session.query('SET DEFAULT ROLE ALL TO pgx');
 }
@@ -108,19 +108,35 @@ export async function isJobOfXpanel(sql: Sql, job: JobId): Promise<boolean> {
   );
 }
 
+interface Statements {
+  query(statement: string): Promise<readonly SqlRow[]>;
+  execute(statement: string, values: readonly (string | number)[]): Promise<unknown>;
+}
+
 /**
- * XPanel logs in with the account of `comp_nodes`. Restores need the application's role, which was there before, so it
- * moves to `extra_props`, with the stored form of its password.
+ * Everybody knows the password of `pgx`, so the public tables must not have that of applications. XPanel logs in with the account
+ * of `comp_nodes`. Restores need the application's role, so it moves to `extra_props`, with the stored form of its password.
  */
-export async function recordXpanelRole(
-  sql: { execute(statement: string, values: readonly (string | number)[]): Promise<unknown> },
-  node: ComputeNodeId,
-  application: Credential,
-): Promise<void> {
-  await sql.execute(
-    `UPDATE ${quoteIdentifier(metadataDatabaseName)}.comp_nodes
-        SET user_name = ?, passwd = ?, extra_props = JSON_OBJECT('application', ?, 'verifier', ?)
-      WHERE id = ? AND user_name <> ?`,
-    [xpanelRole, xpanelRole, application.user, scramVerifier(application.password), node, xpanelRole],
-  );
+async function hidePasswords(sql: Statements): Promise<void> {
+  const database = quoteIdentifier(metadataDatabaseName);
+  for (const row of await sql.query(`SELECT id, user_name, passwd FROM ${database}.comp_nodes`)) {
+    const [user, password] = [textOf(row, 'user_name'), textOf(row, 'passwd')];
+    if (user === xpanelRole) continue;
+    await sql.execute(
+      `UPDATE ${database}.comp_nodes
+          SET user_name = ?, passwd = ?, extra_props = JSON_OBJECT('application', ?, 'verifier', ?)
+        WHERE id = ? AND user_name = ? AND passwd = ?`,
+      [xpanelRole, xpanelRole, user, scramVerifier(password), numberOf(row, 'id'), user, password],
+    );
+  }
+  await sql.execute(`UPDATE ${database}.proxysql_nodes SET passwd = NULL WHERE passwd IS NOT NULL`, []);
+}
+
+/** For each transaction that writes the password of an application to a public table. */
+export async function hidePasswordsFromXpanel(sql: Sql): Promise<void> {
+  if (!(await usesXpanel(sql))) return;
+  await hidePasswords({
+    query: (statement) => sql.rows(statement, [], (row) => row),
+    execute: (statement, values) => sql.execute(statement, values),
+  });
 }

@@ -5,6 +5,7 @@ import mysql, { type Connection, type RowDataPacket } from 'mysql2/promise';
 import { Client } from 'pg';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { readKeys } from '../../../src/agent/trust/read-keys.ts';
+import { defineXpanelMetadata } from '../../../src/control/catalog/xpanel.ts';
 import { serverAccess } from '../../../src/control/cli/server-access.ts';
 import type { ClusterJson } from '../../../src/base/core/api/rest-types.ts';
 import { pooler } from '../../../src/base/engines/pgbouncer/proxy-kind.ts';
@@ -222,7 +223,22 @@ it('what other machines know opens no pooler, also not one that an earlier versi
 });
 
 it('a new compute node brings a proxy and a pooler, and takes them along; a proxy can be stopped', async () => {
+  const { hostaddr, port } = (await cluster()).comps[0] ?? expect.fail('no compute node');
+  const { user, password } = application;
+  const setPassword = (to: string, from: string): Promise<unknown> =>
+    withPostgres(
+      { hostaddr, port, user, password: from, database: 'postgres' },
+      AbortSignal.timeout(60_000),
+      (session) => session.query(`ALTER ROLE shop PASSWORD '${to}'`),
+    );
+  await setPassword('Changed-by-its-0wner', password);
+  await onMetadata(installation, defineXpanelMetadata);
   await installation.done('add_comps', { cluster_id: id, comps: '1' });
+  await setPassword(password, 'Changed-by-its-0wner');
+  const shown = await onMetadata(installation, (session) =>
+    session.query('SELECT passwd FROM comp_nodes UNION SELECT passwd FROM proxysql_nodes'),
+  );
+  expect(shown).toEqual([{ passwd: 'kluster_xpanel' }, { passwd: null }]);
   const { proxies, comps } = await cluster();
   expect(proxies.map(({ comp_name: name, kind, status }) => [name, kind, status])).toEqual(
     comps.flatMap(({ comp_name: name }) => ['proxy', 'pooler'].map((kind) => [name, kind, 'active'])),

@@ -47,7 +47,7 @@ export async function readApplicationRoles(
   session: SqlSession,
   id: ClusterId,
 ): Promise<ClusterDefinitions['applicationRoles']> {
-  // With XPanel, the application's role is in `extra_props`: see `recordXpanelRole`.
+  // With XPanel, the application's role is in `extra_props`: see `hidePasswords` of ../xpanel.ts.
   const rows = await session.rows(
     `SELECT COALESCE(JSON_VALUE(extra_props, '$.application'), user_name) AS user_name, passwd,
             JSON_VALUE(extra_props, '$.verifier') AS verifier

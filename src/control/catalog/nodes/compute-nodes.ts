@@ -14,6 +14,7 @@ import type { Credential } from '../trust/credentials.ts';
 import { firstRow, givenIds, numberOf, textOf, type Sql, type SqlRow } from '../database/sql.ts';
 import { nodeStatuses } from './storage-nodes.ts';
 import { topologyChanged } from '../topology-changed.ts';
+import { hidePasswordsFromXpanel } from '../xpanel.ts';
 
 export interface NewComputeNode extends HostPort {
   readonly clusterId: ClusterId;
@@ -59,7 +60,8 @@ const parseNode = (row: SqlRow): ComputeNode => ({
 export class ComputeNodes {
   /** The role of the applications of each cluster. */
   async applicationUsers(sql: Sql): Promise<ReadonlyMap<number, string>> {
-    const select = 'SELECT db_cluster_id, MIN(user_name) AS name FROM comp_nodes GROUP BY db_cluster_id';
+    const select = `SELECT db_cluster_id, MIN(COALESCE(JSON_VALUE(extra_props, '$.application'), user_name)) AS name
+      FROM comp_nodes GROUP BY db_cluster_id`;
     return new Map(
       await sql.rows(select, [], (row) => [numberOf(row, 'db_cluster_id'), textOf(row, 'name')] as const),
     );
@@ -97,6 +99,7 @@ export class ComputeNodes {
        VALUES (?, 'postgres', ?, ?, ?)`,
       [node.instanceId, node.machineId, node.memoryMb, id],
     );
+    await hidePasswordsFromXpanel(sql);
     await topologyChanged(sql, node.clusterId);
     return { id, name };
   }
@@ -145,7 +148,6 @@ export class ComputeNodes {
     await topologyChanged(sql, node.clusterId);
   }
 
-  /** With XPanel, `recordXpanelRole` must follow. */
   async setApplication(
     sql: Sql,
     cluster: ClusterId,
@@ -156,6 +158,7 @@ export class ComputeNodes {
       password,
       cluster,
     ]);
+    await hidePasswordsFromXpanel(sql);
   }
 
   /** Limits the CPU cores of a node; 0: no limit. */

@@ -20,6 +20,7 @@ import { oneOf } from '../database/columns.ts';
 import type { Credential } from '../trust/credentials.ts';
 import { firstRow, numberOf, textOf, type Sql, type SqlRow } from '../database/sql.ts';
 import { nodeStatuses } from './storage-nodes.ts';
+import { hidePasswordsFromXpanel } from '../xpanel.ts';
 
 interface NewProxy extends HostPort {
   readonly kind: string;
@@ -72,11 +73,12 @@ export class Proxies {
        ON DUPLICATE KEY UPDATE hostaddr = given.hostaddr, port = given.port, status = given.status`,
       [kind, proxy.clusterId, proxy.compId, proxy.machineId, proxy.instanceId, hostaddr, port],
     );
-    if (protocol === 'mysql')
-      await sql.execute(
-        `UPDATE ${tables.mysql} SET user_name = ?, passwd = ? WHERE comp_node_id = ? AND kind = ?`,
-        [application.user, application.password, proxy.compId, kind],
-      );
+    if (protocol !== 'mysql') return;
+    await sql.execute(
+      `UPDATE ${tables.mysql} SET user_name = ?, passwd = ? WHERE comp_node_id = ? AND kind = ?`,
+      [application.user, application.password, proxy.compId, kind],
+    );
+    await hidePasswordsFromXpanel(sql);
   }
 
   /** Those of one cluster, or all. */

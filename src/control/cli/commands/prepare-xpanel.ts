@@ -1,11 +1,10 @@
 import type { Command } from 'commander';
 import type { Catalog } from '../../catalog/catalog.ts';
-import { defineXpanelMetadata, recordXpanelRole } from '../../catalog/xpanel.ts';
+import { defineXpanelMetadata } from '../../catalog/xpanel.ts';
 import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { colonAddress } from '../../../base/core/model.ts';
 import { withMysql } from '../../../base/engines/mysql/session/connection.ts';
 import { defineXpanelRole } from '../../../base/engines/postgres/xpanel-role.ts';
-import type { SqlSession } from '../../../base/engines/sql.ts';
 import { homeOf, type CliContext, type GlobalOptions } from '../context.ts';
 import { serverAccess, withCatalog } from '../server-access.ts';
 import { printLine } from '../terminal.ts';
@@ -25,14 +24,8 @@ export function addPrepareXpanelCommand(program: Command, context: CliContext): 
       const { interrupted: signal, terminal } = context;
       const home = homeOf(context, command.optsWithGlobals<GlobalOptions>());
       const server = await serverAccess(home, { metadata: true }, signal);
-      const failures = await withMysql(
-        { ...server, tlsOf: await knownTls(home) },
-        signal,
-        async (metadata) => {
-          await defineXpanelMetadata(metadata);
-          return withCatalog(home, signal, (catalog) => prepareComputeNodes(catalog, metadata, signal));
-        },
-      );
+      await withMysql({ ...server, tlsOf: await knownTls(home) }, signal, defineXpanelMetadata);
+      const failures = await withCatalog(home, signal, (catalog) => prepareComputeNodes(catalog, signal));
       if (failures.length > 0)
         throw new KlusterError(
           'server_start_failed',
@@ -47,17 +40,12 @@ export function addPrepareXpanelCommand(program: Command, context: CliContext): 
 }
 
 /** Returns what has failed. */
-async function prepareComputeNodes(
-  catalog: Catalog,
-  metadata: SqlSession,
-  signal: AbortSignal,
-): Promise<readonly string[]> {
+async function prepareComputeNodes(catalog: Catalog, signal: AbortSignal): Promise<readonly string[]> {
   const failures: string[] = [];
   for (const node of await catalog.readComputeNodes({}, signal)) {
     try {
       const access = await catalog.nodeAccess(node.clusterId, signal);
       await access.postgres(node, signal, defineXpanelRole);
-      await recordXpanelRole(metadata, node.id, access.account('application'));
     } catch (error) {
       signal.throwIfAborted();
       failures.push(`${colonAddress(node)}: ${errorText(error)}`);

@@ -8,6 +8,7 @@ import {
 } from '../../../base/engines/mysql/accounts/monitor-grants.ts';
 import { quoteAccount, quoteIdentifier } from '../../../base/engines/mysql/session/quote.ts';
 import { textOf } from '../../../base/engines/sql.ts';
+import { hidePasswordsFromXpanel } from '../../catalog/xpanel.ts';
 
 /** Users of consoles mark alarms as handled, and choose who gets which alarms. */
 const writable = { cluster_alarm_info: 'UPDATE', cluster_alarm_user: 'INSERT, UPDATE, DELETE' };
@@ -55,4 +56,6 @@ export async function openMetadataReading(
       if (!changeable.includes(table))
         await session.query(`GRANT ${privileges} ON ${on(table)} TO ${account}`);
   }, signal);
+  // Earlier versions have left the passwords of proxies.
+  await database.write(hidePasswordsFromXpanel, signal);
 }

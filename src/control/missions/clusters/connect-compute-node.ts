@@ -1,4 +1,4 @@
-import { recordXpanelRole, usesXpanel } from '../../catalog/xpanel.ts';
+import { usesXpanel } from '../../catalog/xpanel.ts';
 import type { WantedTopology } from '../../catalog/topology.ts';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import type { ComputeNodeId } from '../../../base/core/ids.ts';
@@ -56,10 +56,7 @@ export async function connectComputeNode(
     ]);
     if (begun.length === 0) await defineApplicationRole(session, application);
   });
-  if (await catalog.database.read(usesXpanel, signal)) {
-    await access.postgres(at, signal, defineXpanelRole);
-    await catalog.database.write((sql) => recordXpanelRole(sql, id, application), signal);
-  }
+  if (await catalog.database.read(usesXpanel, signal)) await access.postgres(at, signal, defineXpanelRole);
   await pushTopology(catalog, id, signal);
   await access.postgres(at, signal, (session) => readShards(session, { topology, at }));
 }

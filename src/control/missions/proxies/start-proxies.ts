@@ -9,7 +9,7 @@ import {
   type InstanceId,
   type ShardId,
 } from '../../../base/core/ids.ts';
-import type { HostPort } from '../../../base/core/model.ts';
+import { colonAddress, type HostPort } from '../../../base/core/model.ts';
 import { until } from '../../../base/core/timing.ts';
 import { withPostgres } from '../../../base/engines/postgres/connection.ts';
 import { definePoolerRole } from '../../../base/engines/postgres/pooler-role.ts';
@@ -25,6 +25,7 @@ import { removeInstance, restartRetry, startInstance } from '../nodes/instances.
 import { sealedAccounts } from '../nodes/node-specs.ts';
 import { startedInstance } from '../placing/places.ts';
 import type { Credential } from '../../catalog/trust/credentials.ts';
+import { EngineSqlError } from '../../../base/engines/sql-error.ts';
 
 /** A proxy belongs to a compute node, and its instance has the name of this node. */
 export const proxyOf = ({ name }: Pick<KnownProxyKind, 'name'>, comp: string): InstanceId =>
@@ -162,13 +163,31 @@ async function servedComputeNode(context: Context, order: ComputeOrder): Promise
   return { instanceId, port: comp.port, maxConnections: values.get('max_connections') ?? 0 };
 }
 
+/** The class of SQLSTATEs for a refused login. */
+const invalidAuthorization = '28';
+
 /** Throws if applications cannot use the started proxy. */
 async function tryAsApplication(context: Context, order: ComputeOrder, at: HostPort): Promise<void> {
   const { services, signal } = context;
   const access = await services.catalog.nodeAccess(order.clusterOf(context), signal);
-  await withPostgres({ ...at, ...access.account('application') }, signal, (session) =>
-    session.query('SELECT 1'),
-  );
+  const logIn = (port: number): Promise<unknown> =>
+    withPostgres({ ...at, port, ...access.account('application') }, signal, (session) =>
+      session.query('SELECT 1'),
+    );
+  try {
+    await logIn(at.port);
+  } catch (error) {
+    // The catalog has only the first password of the application. A pooler does not say why it refuses a login.
+    const isOutdated = await logIn((await servedComputeNode(context, order)).port).then(
+      () => false,
+      (direct: unknown) =>
+        direct instanceof EngineSqlError && direct.sqlState?.startsWith(invalidAuthorization) === true,
+    );
+    if (!isOutdated) throw error;
+    await context.note(
+      `no login to the pooler ${colonAddress(at)} was tried, because the application's role has another password now`,
+    );
+  }
 }
 
 const writableWaitMs = 60_000;

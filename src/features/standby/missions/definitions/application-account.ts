@@ -2,7 +2,6 @@
 import Type from 'typebox';
 import type { Catalog } from '../../../../control/catalog/catalog.ts';
 import type { Sql } from '../../../../control/catalog/database/sql.ts';
-import { recordXpanelRole, usesXpanel } from '../../../../control/catalog/xpanel.ts';
 import type { ClusterId } from '../../../../base/core/ids.ts';
 import { quoteIdentifier } from '../../../../base/engines/postgres/quote.ts';
 import type { Step } from '../../../../control/jobs/plan.ts';
@@ -36,9 +35,6 @@ const formerPurpose = 'former_application';
 async function store(catalog: Catalog, sql: Sql, cluster: ClusterId, account: Credential): Promise<void> {
   await catalog.credentials.put(sql, clusterScope(cluster), 'application', account);
   await catalog.computeNodes.setApplication(sql, cluster, account);
-  if (!(await usesXpanel(sql))) return;
-  for (const { id } of await catalog.computeNodes.list(sql, { clusterId: cluster }))
-    await recordXpanelRole(sql, id, account);
 }
 
 /** The primary may have a role of this name, with other rights. Later compute nodes do not have it to begin with. */
