@@ -212,6 +212,16 @@ describe('statements', () => {
     expect(await outcome(viewer, 'list_definitions', { cluster_id: id })).not.toContain('sesame');
   });
 
+  it('show viewers no constant of the definition of a table', async () => {
+    await onPostgres(comp, "CREATE TABLE salted (a text DEFAULT 'sesame')");
+    await onPostgres(comp, "CREATE INDEX ON salted (a) WHERE a <> 'sesame'");
+    const table = { database: 'postgres', schema: 'public', name: 'salted' };
+    const seenBy = async (client: ManagerClient) =>
+      JSON.stringify(await client.table(Number(id), table)).match(/sesame/g);
+    expect(await seenBy(installation.client)).toHaveLength(2);
+    expect(await seenBy(viewer)).toBeNull();
+  });
+
   it('are sorted by a word in any case', async () => {
     expect(await kluster(installation.home.directory, ['statements', '--sort', 'P99'])).toMatchObject({
       exitCode: 0,

@@ -6,6 +6,8 @@ import { hiddenCluster, maySee } from '../cluster-limits.ts';
 import type { ServerOptions } from '../options.ts';
 import { errorResponses as errors, nullable } from './schemas.ts';
 import { clusterInRoute } from '../typed-input.ts';
+import { maskedStatement } from '../../../base/core/masked-statement.ts';
+import { seesValues } from '../user-values.ts';
 
 const params = Type.Object({ id: clusterInRoute('the cluster') });
 const querystring = Type.Object({
@@ -109,7 +111,16 @@ export function addTableRoutes<Services>(
     },
     async ({ caller, params: { id }, query }, reply): Promise<TableDefinitionJson> => {
       if (!maySee(caller, [id])) throw hiddenCluster(caller, `there is no other cluster ${String(id)}`);
-      return topology.table({ ...query, cluster: id }, callerGone(reply));
+      const table = await topology.table({ ...query, cluster: id }, callerGone(reply));
+      return seesValues(caller) ? table : withoutConstants(table);
     },
   );
 }
+
+const withoutConstants = ({ columns, indexes }: TableDefinitionJson): TableDefinitionJson => ({
+  columns: columns.map((one) => ({
+    ...one,
+    default: one.default === null ? null : maskedStatement(one.default),
+  })),
+  indexes: indexes.map((one) => ({ ...one, definition: maskedStatement(one.definition) })),
+});
