@@ -97,7 +97,11 @@ export class InDoubtWatch {
   suspect(at: HostPort): void {
     for (const id of this.#addresses.at(at)) {
       const watched = this.#shards.get(id);
-      if (watched !== undefined) watched.watchfulUntil = performance.now() + suspicionMs;
+      if (watched !== undefined) {
+        watched.watchfulUntil = performance.now() + suspicionMs;
+        // A restore by an agent of an earlier version makes the accounts again.
+        watched.hasGrants = null;
+      }
       this.#loop.bringForward(id);
     }
   }

@@ -9,7 +9,7 @@ import { runChecks, type CheckLimits, type DoctorCheck } from './check.ts';
 import { compare, type Comparison } from './compare.ts';
 import { examineDefinitions } from './examine-definitions.ts';
 import type { Facts } from './facts.ts';
-import type { Finding } from './findings.ts';
+import type { Finding, Unseen } from './findings.ts';
 import { gather } from './gather.ts';
 
 /** In ms, between two checks; enough for quick repairs and running commits. */
@@ -39,7 +39,18 @@ async function examine(
   requireCluster(facts, cluster);
   const { findings, notices, unseen } = compare(facts, await runChecks(checks, services, facts, limits));
   const isAsked = (finding: Finding): boolean => concerns(finding, cluster);
-  return { facts, findings: findings.filter(isAsked), notices: notices.filter(isAsked), unseen };
+  const servers = [
+    ...facts.shards.flatMap(({ nodes }) => nodes.map(({ node }) => node)),
+    ...facts.comps.map(({ comp }) => comp),
+  ];
+  const isUsed = ({ where }: Unseen): boolean =>
+    cluster === undefined || servers.some(({ hostaddr }) => where === `machine ${hostaddr}`);
+  return {
+    facts,
+    findings: findings.filter(isAsked),
+    notices: notices.filter(isAsked),
+    unseen: unseen.filter(isUsed),
+  };
 }
 
 /** The answer of `doctor`; `clean` if there are no differences and everything could be checked. */

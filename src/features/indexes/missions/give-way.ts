@@ -28,7 +28,8 @@ const copyingJobs: ReadonlySet<string> = new Set([
 
 /** A repartition locks only its tables: `table:[cluster,database,schema,name]`. */
 const isIn = (cluster: number, lock: string): boolean =>
-  lock === `cluster:${String(cluster)}` || lock.startsWith(`table:[${String(cluster)},`);
+  ['cluster', 'rebalance'].some((kind) => lock === `${kind}:${String(cluster)}`) ||
+  lock.startsWith(`table:[${String(cluster)},`);
 
 /** Locks tell the target from the source. `logical_restore` has none. */
 export const copiesTablesOf = (cluster: number, { jobType, locks, clusters }: UnfinishedJob): boolean =>
