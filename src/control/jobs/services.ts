@@ -168,6 +168,8 @@ export const lateRunner = (engine: () => JobRunner): JobRunner => ({
 /** The only metadata server. This manager does the work that agents do for shards. */
 export interface MetadataHost {
   readonly operations: OperationHost;
+  /** The machine of the manager that runs these operations. */
+  readonly hostaddr: string;
   readonly instanceId: InstanceId;
   readonly accounts: { readonly management: Credential; readonly monitor: Credential };
   /** An instance for restores of old metadata; created if there is none. */

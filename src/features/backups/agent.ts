@@ -9,6 +9,8 @@ import { storeTablesOperation } from './agent/operations/store-tables.ts';
 import {
   describeBackupsOperation,
   findBackupsOperation,
+  findCopiesOperation,
+  markStorageOperation,
   missingImagesOperation,
   removeBackupsOperation,
 } from './agent/operations/stored-backups.ts';
@@ -21,6 +23,8 @@ export const backupsOnAgents: AgentFeature = {
     copyTablesOperation,
     describeBackupsOperation,
     findBackupsOperation,
+    findCopiesOperation,
+    markStorageOperation,
     missingImagesOperation,
     removeBackupsOperation,
     restoreImageOperation,

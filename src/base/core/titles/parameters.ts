@@ -154,6 +154,7 @@ export const parameterTitles: Readonly<Record<string, ParameterTitle>> = {
   private_key: ['Private SSH key', 'SSH 私钥', '代替密码，PEM 或 OpenSSH 格式。'],
   host_key: ['Fingerprint of the SSH host', 'SSH 主机指纹', 'ssh-keygen -l -f 输出的 SHA-256 指纹。'],
   storage: ['Backup storage', '备份存储', '备份存储的名称。'],
+  forget_table_copies: ['Give up copies of tables', '放弃表的副本', '文件保留。默认：否。'],
   urgent: ['Urgent', '紧急', '在繁忙的机器上更快完成，但可能拖慢应用。默认：否。'],
   time_period_str: ['Time of day', '每日时间段', 'UTC，格式为 HH:MM:SS-HH:MM:SS。'],
   restore_time: [

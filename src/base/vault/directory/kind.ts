@@ -5,7 +5,7 @@ import { DirectoryAddress } from './address.ts';
 /** A local or mounted directory. */
 export const directoryKind = defineStorageKind({
   storageTypes: ['LOCAL', 'EBS', 'OTHER'],
-  meaning: 'LOCAL, EBS and OTHER: a directory that every storage machine has, such as a mounted file system',
+  meaning: 'LOCAL, EBS and OTHER: a directory that all machines share, such as a mounted file system',
   schema: DirectoryAddress,
   addressOf: (request): DirectoryAddress => ({
     kind: 'directory',

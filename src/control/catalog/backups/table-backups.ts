@@ -26,9 +26,13 @@ export interface TableBackup {
   readonly state: (typeof tableBackupStates)[number];
   /** Address of the compute node that has read the tables; empty while the job runs. */
   readonly host: string;
-  /** Name of the backup storage; empty for rows of earlier versions, which have no copy. */
+  /** Name of the backup storage; empty without a copy: in rows of earlier versions, and after `forget`. */
   readonly storage: string;
   readonly isEncrypted: boolean;
+}
+
+export interface StoredCopies extends TableBackup {
+  readonly clusterName: string;
 }
 
 /** A name without its scope, from a row of an earlier version. */
@@ -79,6 +83,23 @@ export class TableBackups {
         attemptedAt: textOrNull(row, 'attempted_at') === null ? null : dateOf(row, 'attempted_at'),
       }),
     );
+  }
+
+  /** Everything of existing clusters that has copies in this backup storage. */
+  inStorage(sql: Sql, storage: string): Promise<readonly StoredCopies[]> {
+    return sql.rows(
+      `SELECT ${columns}, db_clusters.name AS cluster_name FROM cluster_logicalbackup_record AS record
+         JOIN db_clusters ON db_clusters.id = record.cluster_id
+        WHERE JSON_UNQUOTE(JSON_EXTRACT(backup_info, '$.storage')) = ? ORDER BY record.id`,
+      [storage],
+      (row) => ({ ...parse(row), clusterName: textOf(row, 'cluster_name') }),
+    );
+  }
+
+  /** Records that the copies are gone. A daily copy stays, and counts as failed, so that a new one is made soon. */
+  async forget(sql: Sql, backup: TableBackup): Promise<void> {
+    if (backup.window === '') await this.remove(sql, backup);
+    else await this.put(sql, { ...backup, state: 'failed', storage: '' });
   }
 
   /** Replaces the row of the same tables. */

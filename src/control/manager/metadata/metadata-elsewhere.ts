@@ -47,6 +47,7 @@ export async function metadataElsewhere({
     management,
     monitor,
     backups: {
+      hostaddr: at.hostaddr,
       instanceId: metadataInstance,
       accounts: { management, monitor },
       operations: {

@@ -119,6 +119,7 @@ export async function openMetadataServer(options: MetadataServerOptions): Promis
       management,
       monitor: monitorAccount(machineSecret),
       backups: {
+        hostaddr: config.hostaddr,
         instanceId: metadataInstance,
         operations: {
           ...managersSeal(secret),

@@ -14,6 +14,8 @@ export const BackupPlace = Type.Object({
   sealedKey: Type.Union([Type.String({ maxLength: 1000, pattern: '^[\\w-]+$' }), Type.Null()]),
 });
 
+export const ImageNames = Type.Array(Type.Object({ folder: Type.String(), image: Type.String() }));
+
 /** What is kept there: see `Retention`. */
 export const Retained = Type.Object({
   days: Type.Number({ minimum: 0 }),

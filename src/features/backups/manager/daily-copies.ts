@@ -4,7 +4,7 @@ import { latestTurn } from '../core/daily-window.ts';
 import { groupBy } from '../../../base/core/group-by.ts';
 import { ownJob, type JobSubmission } from '../../../control/jobs/directory.ts';
 import type { Services } from '../../../control/jobs/services.ts';
-import { tableCopiesLock } from '../missions/logical/logical-backup.ts';
+import { tableCopiesLock } from '../core/table-copy-names.ts';
 
 /** In ms; pause after a failed copy. */
 const againMs = 3_600_000;

@@ -104,7 +104,9 @@ export function surplusStorages({ fleet, file, note }: Comparison): readonly Dif
     .filter(({ name }) => !used.has(name))
     .flatMap(({ name, hasBackups }) => {
       if (hasBackups) {
-        note(`the backup storage ${name} is not in the file, but stays while it has backups`);
+        note(
+          `the backup storage ${name} is not in the file, but stays while it has backups or copies of tables`,
+        );
         return [];
       }
       const change = {

@@ -57,7 +57,9 @@ export function readFleet({ services: { catalog }, signal }: Scope): Promise<Fle
     const storages: Fleet['storages'][number][] = [];
     for (const { name } of await catalog.backupStorages.list(sql)) {
       const storage = await catalog.backupStorages.find(sql, name);
-      const hasBackups = (await catalog.backups.clustersIn(sql, name)).length > 0;
+      const hasBackups =
+        (await catalog.backups.clustersIn(sql, name)).length > 0 ||
+        (await catalog.tableBackups.inStorage(sql, name)).length > 0;
       if (storage !== undefined) storages.push({ ...storage, hasBackups });
     }
     const all = (await catalog.clusters.list(sql)).filter(({ nickName }) => !isTemporaryCluster(nickName));

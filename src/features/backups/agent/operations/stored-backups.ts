@@ -1,9 +1,12 @@
-import Type from 'typebox';
+import Type, { type Static } from 'typebox';
 import { defineOperation } from '../../../../agent/operations/operation.ts';
 import { BackupDescription } from '../../../../base/core/backups/description.ts';
-import { BackupPlace, SealedAddress, type FoundBackups } from '../../core/operations.ts';
+import { BackupPlace, ImageNames, SealedAddress, type FoundBackups } from '../../core/operations.ts';
 import { findDescriptions, putDescription } from '../../vault/descriptions.ts';
+import { probePolicy } from '../../vault/probe.ts';
+import { matching } from '../../vault/read-listed.ts';
 import { seal, unseal } from '../../../../base/core/trust/seal.ts';
+import type { Vault } from '../../../../base/vault/vault.ts';
 import { withBackupPlace, withVault } from './backup-place.ts';
 
 /** Writes the description of a cluster's backups to the storage. */
@@ -47,23 +50,57 @@ export const findBackupsOperation = defineOperation({
   },
 });
 
+const manifestOf = ({ folder, image }: Static<typeof ImageNames>[number]): string =>
+  `${folder}/images/${image}/manifest`;
+
+/**
+ * Writes and deletes the marks by which machines find out whether they see the same storage. A mark has the name of an
+ * image's manifest, so that agents of earlier versions can look for it too, with `missing-images`.
+ */
+export const markStorageOperation = defineOperation({
+  name: 'mark-storage',
+  request: Type.Object({ sealedAddress: SealedAddress, put: ImageNames, remove: ImageNames }),
+  subject: () => null,
+  async run({ signal, secret }, { sealedAddress, put, remove }) {
+    const change = async (vault: Vault): Promise<void> => {
+      for (const mark of put) await vault.put(manifestOf(mark), Buffer.from(mark.image), signal);
+      for (const mark of remove) await vault.remove(manifestOf(mark), signal);
+    };
+    await withVault(sealedAddress, secret, change, probePolicy);
+    return null;
+  },
+});
+
 /** Finds the images that are missing in a backup storage. */
 export const missingImagesOperation = defineOperation({
   name: 'missing-images',
-  request: Type.Object({
-    sealedAddress: SealedAddress,
-    images: Type.Array(Type.Object({ folder: Type.String(), image: Type.String() })),
-  }),
-  subject: () => 'missing-images',
+  request: Type.Object({ sealedAddress: SealedAddress, images: ImageNames }),
+  // A storage that hangs must not delay the backups to other storages.
+  subject: () => null,
   run: ({ signal, secret }, { sealedAddress, images }) =>
     withVault(sealedAddress, secret, async (vault) => {
       const missing: string[] = [];
-      for (const { folder, image } of images) {
-        const manifest = `${folder}/images/${image}/manifest`;
-        const found = await vault.get(manifest, signal, { offset: 0, length: 1 });
-        if (found === null) missing.push(image);
+      for (const one of images) {
+        const found = await vault.get(manifestOf(one), signal, { offset: 0, length: 1 });
+        if (found === null) missing.push(one.image);
       }
       return missing;
+    }),
+});
+
+/** Lists the ids of the complete copies of tables in each folder. It reads none, so it needs no key. */
+export const findCopiesOperation = defineOperation({
+  name: 'find-copies',
+  request: Type.Object({ sealedAddress: SealedAddress, folders: Type.Array(Type.String()) }),
+  subject: () => null,
+  run: ({ signal, secret, report }, { sealedAddress, folders }) =>
+    withVault(sealedAddress, secret, async (vault) => {
+      const found: Record<string, string[]> = {};
+      for (const [index, folder] of folders.entries()) {
+        report({ doing: 'listing', done: index, total: folders.length });
+        found[folder] = [...matching(await vault.list(folder, signal), /\/([^/]+)\/manifest$/).values()];
+      }
+      return found;
     }),
 });
 

@@ -15,6 +15,15 @@ export const storageName = text({
   example: 'backups',
 });
 
+export const forgetTableCopies = Type.Optional(
+  flag({
+    description:
+      '1: also if fetch-table loses copies that logical_backup has made. Their files stay, and daily copies go on. Default: 0.',
+    codes,
+    example: '0',
+  }),
+);
+
 export const backupStorageParas = Type.Object({
   name: storageName,
   stype: choice(storageTypes, {

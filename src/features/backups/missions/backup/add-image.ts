@@ -3,6 +3,7 @@ import { folderOf } from '../../../../base/core/backups/folders.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { describeBackups } from './describe.ts';
 import { seriesOf, type BackedUpCluster, type storedImage } from './prepared.ts';
+import { requireImages } from './require-images.ts';
 
 export interface ShardImage extends Static<typeof storedImage> {
   readonly shardId: number;
@@ -24,6 +25,7 @@ export async function addImages(
   const stored = added.map(({ shardId, name, id: image, takenAt, bytes, newBytes }) => {
     return { shardId, name, folder: folderOf(services, series, name), image, takenAt, bytes, newBytes };
   });
+  await requireImages(context, cluster.storage, stored);
   const takenAt = new Date(Math.max(...stored.map((image) => Date.parse(image.takenAt))));
   await database.write(async (sql) => {
     const found = await backups.list(sql, cluster.clusterId);

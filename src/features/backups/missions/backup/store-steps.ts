@@ -1,16 +1,16 @@
 import { runOperation, type OperationHost } from '../../../../base/client/agent-operation.ts';
 import { defaultRetention, type Retention } from '../../../../base/core/backups/retention.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
-import { shardId, type InstanceId } from '../../../../base/core/ids.ts';
+import { metadataShardId, shardId, type InstanceId } from '../../../../base/core/ids.ts';
 import type { Json } from '../../../../base/core/json.ts';
-import { colonAddress } from '../../../../base/core/model.ts';
+import { colonAddress, type StorageNode } from '../../../../base/core/model.ts';
 import { metadataStorers } from '../../../../control/jobs/metadata-storers.ts';
 import type { RetryPolicy, Step, StepContext } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import { chooseSource } from '../../../../control/missions/nodes/clone-source.ts';
 import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
 import { folderOf, metadataFolder } from '../../../../base/core/backups/folders.ts';
-import { sealedPlace, type PlaceOrder } from './place.ts';
+import { requireSharedPlace, sealedPlace, type PlaceOrder } from './place.ts';
 import { seriesOf, type BackedUpCluster, type BackupPrepared } from './prepared.ts';
 import { stalledMs } from '../../../../base/core/progress.ts';
 import { sharedSince } from './shared-image.ts';
@@ -36,6 +36,10 @@ type Context = StepContext<Services>;
 
 const keyOf = ({ jobId }: Context, name: string): string => `backup-${String(jobId)}-${name}`;
 
+/** Each of these nodes can get the task to store the binary logs, for example after a failover. */
+const storingNodes = (nodes: readonly StorageNode[]): readonly StorageNode[] =>
+  nodes.filter(({ status }) => status === 'active');
+
 /** Copies a shard from the replica with the smallest lag, or from the primary if no replica can be copied. */
 export function storeShard(
   prepared: BackedUpCluster,
@@ -57,6 +61,7 @@ export function storeShard(
       const { services, signal } = context;
       if (await isGone(context)) return null;
       const now = await readShard(services, shardId(shard.id), signal);
+      await requireSharedPlace(context, prepared.storage, storingNodes(now.nodes));
       const wish = { except: [], allowPrimary: true, maximumDelay, negligibleDelay, avoidsDonors: true };
       const source = await chooseSource(now, wish, signal);
       const folder = folderOf(services, series, shard.name);
@@ -99,6 +104,8 @@ export function storeMetadata(
     retry: storeRetry,
     async run(context) {
       const { catalog } = context.services;
+      const servers = await catalog.shardRecords.find(metadataShardId, context.signal);
+      await requireSharedPlace(context, prepared.storage, storingNodes(servers?.nodes ?? []));
       const [{ host, instanceId }] = await metadataStorers(context.services, context.signal);
       // All clusters share the metadata images, so this backup must keep the images that the backups of other
       // clusters need.

@@ -12,9 +12,7 @@ import { logicalBackupPrepared, type LogicalBackupPrepared } from './backup-prep
 import { recordBeginning, recordCopies } from './backup-records.ts';
 import { storedTables, storeTablesStep } from './store-tables-step.ts';
 import { stalledMs } from '../../../../base/core/progress.ts';
-
-/** Jobs under this lock copy tables of the cluster. */
-export const tableCopiesLock = (cluster: number): string => `tables:${String(cluster)}`;
+import { tableCopiesLock } from '../../core/table-copy-names.ts';
 
 /**
  * Stores copies of tables as SQL text, now and every day. It also makes the first backup of their cluster, because

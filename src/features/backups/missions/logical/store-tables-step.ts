@@ -9,7 +9,7 @@ import { colonAddress, type ComputeNode } from '../../../../base/core/model.ts';
 import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
 import type { RetryPolicy, Step } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
-import { sealedPlace } from '../backup/place.ts';
+import { requireSharedPlace, sealedPlace } from '../backup/place.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { readClusterAccounts } from '../../../../control/missions/nodes/accounts.ts';
 import {
@@ -20,6 +20,7 @@ import {
 import type { LogicalBackupPrepared, StoredEntry } from './backup-prepared.ts';
 import { tablesOf, type FoundTable } from '../../engines/named-tables.ts';
 import { stalledMs } from '../../../../base/core/progress.ts';
+import { tableCopyId } from '../../core/table-copy-names.ts';
 
 const noSuchDatabase = '3D000';
 
@@ -53,7 +54,8 @@ export function storeTablesStep(
         return { host, error: null };
       } catch (error) {
         context.signal.throwIfAborted();
-        const isFinal = error instanceof KlusterError && error.kind === 'tables_not_found';
+        const isFinal =
+          error instanceof KlusterError && ['tables_not_found', 'vault_refused'].includes(error.kind);
         if (!isFinal && context.attempt < retry.attempts) throw error;
         return { host, error: errorText(error) };
       }
@@ -82,6 +84,7 @@ async function store(context: Context, { prepared, entry, comp }: Storing): Prom
   if (named === undefined || tables.length === 0)
     throw new KlusterError('tables_not_found', `there is no table ${entry.tables}`);
   const { clusterName, isEncrypted, storage } = prepared;
+  await requireSharedPlace(context, storage, [comp]);
   const id = clusterId(prepared.clusterId);
   const accounts = await readClusterAccounts(services, id, signal);
   const passwords = { compute: accounts.compute_superuser.password, storage: accounts.management.password };
@@ -97,7 +100,7 @@ async function store(context: Context, { prepared, entry, comp }: Storing): Prom
   const request = {
     place: await placeOf(isEncrypted),
     ...(hasKey && { formerPlace: await placeOf(!isEncrypted) }),
-    copy: `job${String(jobId)}`,
+    copy: tableCopyId(jobId),
     name: entry.tables,
     from: databaseOf(comp, accounts.compute_superuser.user, named.database),
     sealedPasswords: host.seal('operation-passwords', JSON.stringify(passwords)),

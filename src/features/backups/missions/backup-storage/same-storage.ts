@@ -1,0 +1,116 @@
+import { randomUUID } from 'node:crypto';
+import { runOnce } from '../../../../base/client/agent-operation.ts';
+import { withDeadline } from '../../../../base/core/abort.ts';
+import { errorText, KlusterError, toKlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import type { AgentPlace } from '../../../../base/core/model.ts';
+import { retry } from '../../../../base/core/retry.ts';
+import type { BackupStorage } from '../../../../control/catalog/backups/backup-storages.ts';
+import type { StepContext } from '../../../../control/jobs/plan.ts';
+import { isAway, type Services } from '../../../../control/jobs/services.ts';
+import { missingAt, type ImageName } from './missing-images.ts';
+
+type Context = Pick<StepContext<Services>, 'services' | 'signal' | 'note'>;
+type Storage = Pick<BackupStorage, 'name' | 'address'>;
+
+/** In ms; for one small object. */
+const answerMs = 15_000;
+/** Some network file systems show a new file to other machines only after a moment. */
+const looks = { attempts: 4, firstDelayMs: 500, maximumDelayMs: 2000 };
+
+class NotSeen extends KlusterError {}
+
+export const sharingAdvice =
+  'Mount the same file system there on the machines of all nodes and managers, or use a storage that all of them reach, such as S3';
+
+/**
+ * One path can be another directory on each machine. So the manager writes a mark, and the machines look for it. A machine that
+ * is away or cannot look is passed over: it stores nothing, or fails with an error of its own when it tries.
+ * @throws KlusterError vault_refused if a machine does not find the mark; the error of the storage if the manager cannot write it
+ */
+export async function requireSameStorage(
+  context: Context,
+  storage: Storage,
+  machines: readonly AgentPlace[],
+): Promise<void> {
+  const { services, signal } = context;
+  const present = machines.filter((machine) => !isAway(services.liveness, machine));
+  let unsure = [...new Map(present.map((machine) => [machine.hostaddr, machine])).values()];
+  if (unsure.length === 0) return;
+  const marks: ImageName[] = [];
+  try {
+    await retry({ ...looks, signal, when: (error) => error instanceof NotSeen }, async () => {
+      // NFS remembers for up to a minute that a name was missing. So each look also gets a path that is new from its first part on.
+      const id = randomUUID();
+      const mark = { folder: `probe-${id}`, image: id };
+      marks.push(mark);
+      if (!(await putMark(context, storage, mark))) return;
+      const lacks = await Promise.all(unsure.map((one) => lacksMarks(context, storage, one, marks)));
+      unsure = unsure.filter((_, index) => lacks[index]);
+      if (unsure.length === 0) return;
+      const names = unsure.map(({ hostaddr }) => hostaddr).join(', ');
+      throw new NotSeen(
+        'vault_refused',
+        `${names} and the manager on ${services.metadata.hostaddr} do not see the same files in the backup storage ${storage.name}, so backups there could not be restored. ${sharingAdvice}`,
+      );
+    });
+  } finally {
+    await removeMarks(services, storage, marks);
+  }
+}
+
+/** @returns false if another manager runs the operations and refuses this one, as those of earlier versions do */
+async function putMark(context: Context, storage: Storage, mark: ImageName): Promise<boolean> {
+  const { services, signal } = context;
+  try {
+    await changeMarks(services, storage, { put: [mark], remove: [] }, signal);
+    return true;
+  } catch (error) {
+    signal.throwIfAborted();
+    const { kind, message } = toKlusterError(error);
+    const reason = `the manager on ${services.metadata.hostaddr}: ${message}`;
+    if (kind !== 'manager_refused') throw new KlusterError(kind, reason, { cause: error });
+    await context.note(`it was not tested whether all machines share ${storage.name}: ${reason}`);
+    return false;
+  }
+}
+
+async function lacksMarks(
+  context: Context,
+  { name, address }: Storage,
+  machine: AgentPlace,
+  marks: readonly ImageName[],
+): Promise<boolean> {
+  const { services, signal } = context;
+  try {
+    const missing = await withDeadline(answerMs, signal, (within) =>
+      missingAt(services.agents.of(machine), address, marks, within),
+    );
+    return missing.size === marks.length;
+  } catch (error) {
+    signal.throwIfAborted();
+    await context.note(`it was not tested whether ${machine.hostaddr} shares ${name}: ${errorText(error)}`);
+    return false;
+  }
+}
+
+/** Also after an abort of the step. A mark that stays is only a small file, and must not hide the result. */
+async function removeMarks(services: Services, storage: Storage, marks: readonly ImageName[]): Promise<void> {
+  try {
+    await withDeadline(answerMs, undefined, (within) =>
+      changeMarks(services, storage, { put: [], remove: marks }, within),
+    );
+  } catch (error) {
+    services.logger.warn({ storage: storage.name, reason: errorText(error) }, 'test files may be left');
+  }
+}
+
+async function changeMarks(
+  { metadata: { operations } }: Services,
+  { address }: Storage,
+  { put, remove }: Record<'put' | 'remove', readonly ImageName[]>,
+  signal: AbortSignal,
+): Promise<void> {
+  const sealedAddress = operations.seal('vault-address', JSON.stringify(address));
+  const request = { sealedAddress, put: [...put], remove: [...remove] };
+  await runOnce(operations, { name: 'mark-storage', kind: 'mark-storage', request }, signal);
+}

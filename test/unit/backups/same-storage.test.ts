@@ -1,0 +1,100 @@
+import { pino } from 'pino';
+import { Parse } from 'typebox/value';
+import { expect, test } from 'vitest';
+import type { OperationHost } from '../../../src/base/client/agent-operation.ts';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
+import type { Json, JsonObject } from '../../../src/base/core/json.ts';
+import type { Sql } from '../../../src/control/catalog/database/sql.ts';
+import type { Services } from '../../../src/control/jobs/services.ts';
+import { ImageNames } from '../../../src/features/backups/core/operations.ts';
+import { requireSameStorage } from '../../../src/features/backups/missions/backup-storage/same-storage.ts';
+import { requireImages } from '../../../src/features/backups/missions/backup/require-images.ts';
+import { partly } from '../../support/fakes/partly.ts';
+
+const storage = { name: 'nas', address: { kind: 'directory', path: '/mnt/backups' } } as const;
+
+type Work = (request: JsonObject) => Json;
+/** Whether a machine finds a file in this top folder, which exists on the manager. */
+type Sight = (folder: string) => boolean;
+
+const hostThat = (work: Work): OperationHost =>
+  partly<OperationHost>({
+    seal: () => 'sealed',
+    beginOperation: (_key, { request }) =>
+      Promise.resolve({ state: 'done', error: null, result: work(request) }),
+    removeOperation: () => Promise.resolve(),
+  });
+
+function site(sights: Readonly<Record<string, Sight>>, manager?: Work) {
+  const stored = new Set<string>();
+  const notes: string[] = [];
+  const mark: Work = ({ put, remove }) => {
+    for (const { folder } of Parse(ImageNames, put)) stored.add(folder);
+    for (const { folder } of Parse(ImageNames, remove)) stored.delete(folder);
+    return null;
+  };
+  const agent = (hostaddr: string): OperationHost =>
+    hostThat(({ images }) =>
+      Parse(ImageNames, images)
+        .filter(({ folder }) => !(stored.has(folder) && sights[hostaddr]?.(folder) === true))
+        .map(({ image }) => image),
+    );
+  const services = partly<Services>({
+    metadata: { hostaddr: 'leader', operations: hostThat(manager ?? mark) },
+    agents: { of: ({ hostaddr }) => agent(hostaddr) },
+    liveness: { isOnline: (hostaddr) => hostaddr !== 'away', isSilent: (hostaddr) => hostaddr === 'away' },
+    logger: pino({ level: 'silent' }),
+    catalog: {
+      database: { read: (work) => work(partly<Sql>({})) },
+      backupStorages: { find: () => Promise.resolve(storage) },
+    },
+  });
+  const note = (text: string): Promise<void> => Promise.resolve(void notes.push(text));
+  const context = { services, signal: AbortSignal.timeout(20_000), note };
+  const machines = Object.keys(sights).map((hostaddr) => ({ hostaddr, agentPort: 1 }));
+  return { context, stored, notes, compare: () => requireSameStorage(context, storage, machines) };
+}
+
+test('the error names all machines that see another directory, and no mark stays', async () => {
+  const { compare, stored } = site({ same: () => true, one: () => false, other: () => false });
+  await expect(compare()).rejects.toThrow(/^one, other and the manager on leader do not see the same/);
+  expect(stored.size).toBe(0);
+});
+
+test('machines that remember a missing name, or see each file late, are accepted', async () => {
+  let missed: string | undefined;
+  const known = new Set<string>();
+  const { compare, stored, notes } = site({
+    remembering: (folder) => folder !== (missed ??= folder),
+    late: (folder) => known.size === known.add(folder).size,
+  });
+  await compare();
+  expect({ notes, marks: stored.size }).toEqual({ notes: [], marks: 0 });
+});
+
+test('machines that are away or do not answer are passed over', async () => {
+  const { compare, notes } = site({
+    away: () => false,
+    silent: () => {
+      throw new KlusterError('agent_unreachable', 'no answer');
+    },
+  });
+  await compare();
+  expect(notes).toEqual(['it was not tested whether silent shares nas: no answer']);
+});
+
+test('a manager of an earlier version does not prevent backups', async () => {
+  const { compare, notes } = site({ same: () => true }, () => {
+    throw new KlusterError('manager_refused', 'this agent does not know the operation');
+  });
+  await compare();
+  expect(notes).toEqual([expect.stringContaining('it was not tested')]);
+});
+
+test('a backup is not recorded if the manager does not find one of its images', async () => {
+  const images = ['shard_1', 'shard_2'].map((name) => ({ name, folder: name, image: `of-${name}` }));
+  await expect(requireImages(site({}, () => ['of-shard_2']).context, 'nas', images)).rejects.toThrow(
+    'the machines of shard_2 have stored',
+  );
+  await requireImages(site({}, () => []).context, 'nas', images);
+});
