@@ -193,6 +193,7 @@ async function build(place: SmallClusterPlace, cleanups: Cleanup[]): Promise<Sma
     },
     shards: { alone: (_, work) => work(), lastDiagnosis: () => null },
     metadata: {
+      hostaddr: '127.0.0.1',
       operations: noOperations,
       instanceId: instanceId('metadata'),
       accounts: { management: monitor, monitor },

@@ -1,9 +1,7 @@
-import { pino } from 'pino';
 import { Parse } from 'typebox/value';
 import { expect, test } from 'vitest';
-import type { OperationHost } from '../../../src/base/client/agent-operation.ts';
 import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
-import type { Json, JsonObject } from '../../../src/base/core/json.ts';
+import type { JsonObject } from '../../../src/base/core/json.ts';
 import type { Sql } from '../../../src/control/catalog/database/sql.ts';
 import type { Services } from '../../../src/control/jobs/services.ts';
 import { ImageNames } from '../../../src/features/backups/core/operations.ts';
@@ -13,17 +11,16 @@ import { partly } from '../../support/fakes/partly.ts';
 
 const storage = { name: 'nas', address: { kind: 'directory', path: '/mnt/backups' } } as const;
 
-type Work = (request: JsonObject) => Json;
+type Work = (request: JsonObject) => string[] | null;
 /** Whether a machine finds a file in this top folder, which exists on the manager. */
 type Sight = (folder: string) => boolean;
 
-const hostThat = (work: Work): OperationHost =>
-  partly<OperationHost>({
-    seal: () => 'sealed',
-    beginOperation: (_key, { request }) =>
-      Promise.resolve({ state: 'done', error: null, result: work(request) }),
-    removeOperation: () => Promise.resolve(),
-  });
+const hostThat = (work: Work) => ({
+  seal: () => 'sealed',
+  beginOperation: (_key: string, { request }: { readonly request: JsonObject }) =>
+    Promise.resolve({ state: 'done', error: null, result: work(request) } as const),
+  removeOperation: () => Promise.resolve(),
+});
 
 function site(sights: Readonly<Record<string, Sight>>, manager?: Work) {
   const stored = new Set<string>();
@@ -33,7 +30,7 @@ function site(sights: Readonly<Record<string, Sight>>, manager?: Work) {
     for (const { folder } of Parse(ImageNames, remove)) stored.delete(folder);
     return null;
   };
-  const agent = (hostaddr: string): OperationHost =>
+  const agent = (hostaddr: string) =>
     hostThat(({ images }) =>
       Parse(ImageNames, images)
         .filter(({ folder }) => !(stored.has(folder) && sights[hostaddr]?.(folder) === true))
@@ -43,7 +40,7 @@ function site(sights: Readonly<Record<string, Sight>>, manager?: Work) {
     metadata: { hostaddr: 'leader', operations: hostThat(manager ?? mark) },
     agents: { of: ({ hostaddr }) => agent(hostaddr) },
     liveness: { isOnline: (hostaddr) => hostaddr !== 'away', isSilent: (hostaddr) => hostaddr === 'away' },
-    logger: pino({ level: 'silent' }),
+    logger: { warn: () => undefined },
     catalog: {
       database: { read: (work) => work(partly<Sql>({})) },
       backupStorages: { find: () => Promise.resolve(storage) },
