@@ -82,7 +82,7 @@ const days = 'postgres.public.days';
 const once = 'postgres.public.once';
 
 describe('a directory that is not shared', { timeout: 300_000 }, () => {
-  const differs = /^127\.0\.218\.12 and the manager on 127\.0\.218\.1 do not see the same .*Mount/;
+  const differs = /: 127\.0\.218\.12 and the manager on 127\.0\.218\.1 do not see the same .*Mount/;
 
   test('is refused as a new storage and as a new address', async () => {
     const storage = await createStorage('moved');
@@ -98,10 +98,14 @@ describe('a directory that is not shared', { timeout: 300_000 }, () => {
     const near = await createCluster(first, second);
     const far = await createCluster(second, first);
     await separate(path);
-    expect.soft(await failure('manual_backup_cluster', { ...far, storage })).toMatch(differs);
+    expect
+      .soft(await failure('manual_backup_cluster', { ...far, storage }))
+      .toContain('does not find the images');
     expect.soft(await probe.rows('SELECT 1 FROM kluster_backups')).toEqual([]);
     await done('manual_backup_cluster', { ...near, storage });
-    expect.soft(await failure('logical_backup', { ...near, db_table: days })).toContain(`${second} and the`);
+    expect
+      .soft(await failure('logical_backup', { ...near, db_table: days }))
+      .toContain(`copy that ${second} has`);
     expect((await readdir(path)).filter((name) => name.startsWith('probe'))).toEqual([]);
 
     await installation.killAgent(second);
@@ -183,7 +187,7 @@ describe('a storage that has only copies of tables', { timeout: 300_000 }, () =>
     expect(await fetched(once)).toContain('42');
 
     const empty = { ...storage, path: join(dirname(moved.path), 'empty') };
-    expect(await failure('update_backup_storage', empty)).toMatch(/lacks copies of tables: .*days.*once/);
+    expect(await failure('update_backup_storage', empty)).toMatch(/lacks copies of tables: .*once.*days/);
     await done('update_backup_storage', { ...empty, forget_table_copies: '1' });
     expect(await records()).toMatchObject([{ daily }]);
     await done('delete_backup_storage', { name: storage.name });

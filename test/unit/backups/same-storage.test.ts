@@ -1,13 +1,24 @@
 import { Parse } from 'typebox/value';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
 import type { JsonObject } from '../../../src/base/core/json.ts';
 import type { Sql } from '../../../src/control/catalog/database/sql.ts';
 import type { Services } from '../../../src/control/jobs/services.ts';
 import { ImageNames } from '../../../src/features/backups/core/operations.ts';
 import { requireSameStorage } from '../../../src/features/backups/missions/backup-storage/same-storage.ts';
-import { requireImages } from '../../../src/features/backups/missions/backup/require-images.ts';
+import {
+  noteSeparateMachines,
+  requireImages,
+} from '../../../src/features/backups/missions/backup/require-images.ts';
 import { partly } from '../../support/fakes/partly.ts';
+
+vi.mock(import('../../../src/base/core/retry.ts'), async (original) => {
+  const real = await original();
+  return {
+    ...real,
+    retry: (policy, work) => real.retry({ ...policy, firstDelayMs: 1, maximumDelayMs: 1 }, work),
+  };
+});
 
 const storage = { name: 'nas', address: { kind: 'directory', path: '/mnt/backups' } } as const;
 
@@ -49,7 +60,7 @@ function site(sights: Readonly<Record<string, Sight>>, manager?: Work) {
   const note = (text: string): Promise<void> => Promise.resolve(void notes.push(text));
   const context = { services, signal: AbortSignal.timeout(20_000), note };
   const machines = Object.keys(sights).map((hostaddr) => ({ hostaddr, agentPort: 1 }));
-  return { context, stored, notes, compare: () => requireSameStorage(context, storage, machines) };
+  return { context, stored, notes, machines, compare: () => requireSameStorage(context, storage, machines) };
 }
 
 test('the error names all machines that see another directory, and no mark stays', async () => {
@@ -78,6 +89,32 @@ test('machines that are away or do not answer are passed over', async () => {
   });
   await compare();
   expect(notes).toEqual(['it was not tested whether silent shares nas: no answer']);
+});
+
+test('a machine that has missed a mark does not pass because it stops answering', async () => {
+  let looks = 0;
+  const { compare } = site({
+    failing() {
+      if (++looks > 1) throw new KlusterError('agent_unreachable', 'no answer');
+      return false;
+    },
+  });
+  await expect(compare()).rejects.toThrow(/^failing and the manager/);
+});
+
+test('a backup names the machines of nodes that do not see it', async () => {
+  const { context, stored, notes, machines } = site({
+    same: () => true,
+    own: () => false,
+    away: () => false,
+  });
+  stored.add('metadata');
+  await noteSeparateMachines(
+    context,
+    { storage: 'nas', image: { folder: 'metadata', image: '1' } },
+    machines,
+  );
+  expect(notes).toEqual([expect.stringContaining('is not visible on own, so')]);
 });
 
 test('a manager of an earlier version does not prevent backups', async () => {

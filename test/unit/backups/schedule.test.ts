@@ -55,6 +55,7 @@ test('a backup that has failed its test is replaced at once, but its failed repl
   const failed = { ...cluster('2026-12-17T02:50:00Z', '2026-12-17T02:40:00Z'), trial };
   expect(isDue({ ...failed, failedTrials: 1 }, false, now)).toBe(true);
   expect(isDue({ ...failed, failedTrials: 2 }, false, now)).toBe(false);
+  expect(isDue({ ...failed, failedTrials: 2 }, true, now)).toBe(true);
   expect(isDue({ ...failed, failedTrials: 2 }, false, new Date('2026-12-18T01:30:00Z'))).toBe(true);
 });
 

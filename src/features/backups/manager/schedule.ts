@@ -29,7 +29,7 @@ export function isDue(cluster: ScheduledCluster, hasGap: boolean, now: Date): bo
   const { period, backedUpAt, attemptedAt } = cluster;
   // A backup after a failed test stores everything again. If it fails too, more of them would only fill the storage.
   const isFutile = cluster.failedTrials > 1 && cluster.trial !== null && cluster.trial.error !== '';
-  const canWait = isFutile || isRestorable(cluster, hasGap);
+  const canWait = (isFutile && !hasGap) || isRestorable(cluster, hasGap);
   if (canWait && backedUpAt >= latestTurn(period, cluster.id, now)) return false;
   // An attempt before the last backup is the one that made this backup.
   if (attemptedAt === null || attemptedAt <= backedUpAt) return true;

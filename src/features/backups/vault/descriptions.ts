@@ -73,9 +73,11 @@ async function findOne(
     return { folder, description, reason: '', key, lock: key === null ? null : lock };
   } catch (error) {
     if (!(error instanceof KlusterError) || !error.kind.startsWith('backup_')) throw error;
+    if (lock === null) return { ...none, reason: errorText(error) };
+    if (key === null) return { ...none, reason: 'it is encrypted: give its key' };
     return {
       ...none,
-      reason: lock !== null && key === null ? 'it is encrypted: give its key' : errorText(error),
+      reason: `${errorText(error)}; if you have turned the encryption off, leave out the key`,
     };
   }
 }

@@ -34,6 +34,8 @@ test('backups are visible without the key when none of them is encrypted any mor
   ]);
   await putDescription({ vault, folder, key: null }, description, null, signal);
   expect(await findDescriptions(vault, null, signal)).toMatchObject([{ description, key: null, lock: null }]);
+  const [withKey] = await findDescriptions(vault, 'forgotten', signal);
+  expect(withKey?.reason).toContain('leave out the key');
 });
 
 test('a forged description without a key is refused if a key is given', async () => {

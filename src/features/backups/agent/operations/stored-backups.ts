@@ -3,7 +3,6 @@ import { defineOperation } from '../../../../agent/operations/operation.ts';
 import { BackupDescription } from '../../../../base/core/backups/description.ts';
 import { BackupPlace, ImageNames, SealedAddress, type FoundBackups } from '../../core/operations.ts';
 import { findDescriptions, putDescription } from '../../vault/descriptions.ts';
-import { probePolicy } from '../../vault/probe.ts';
 import { matching } from '../../vault/read-listed.ts';
 import { seal, unseal } from '../../../../base/core/trust/seal.ts';
 import type { Vault } from '../../../../base/vault/vault.ts';
@@ -66,7 +65,7 @@ export const markStorageOperation = defineOperation({
       for (const mark of put) await vault.put(manifestOf(mark), Buffer.from(mark.image), signal);
       for (const mark of remove) await vault.remove(manifestOf(mark), signal);
     };
-    await withVault(sealedAddress, secret, change, probePolicy);
+    await withVault(sealedAddress, secret, change);
     return null;
   },
 });

@@ -2,6 +2,7 @@ import Type from 'typebox';
 import { Parse } from 'typebox/value';
 import { runOnce } from '../../../../base/client/agent-operation.ts';
 import { tableCopiesFolder } from '../../../../base/core/backups/folders.ts';
+import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import type { VaultAddress } from '../../../../base/vault/address.ts';
 import type { StoredCopies } from '../../../../control/catalog/backups/table-backups.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
@@ -31,22 +32,27 @@ export function copiesText(copies: readonly StoredCopies[]): string {
 }
 
 /** The tables whose newest copy is not at the address. After a failed attempt it is unknown, and any copy counts. */
-export async function missingCopies(
+export async function missingCopies<
+  Copies extends Pick<StoredCopies, 'clusterName' | 'tables' | 'job' | 'state'>,
+>(
   { metadata: { operations }, installationSecret }: Services,
   address: VaultAddress,
-  copies: readonly StoredCopies[],
+  copies: readonly Copies[],
   signal: AbortSignal,
-): Promise<readonly StoredCopies[]> {
+): Promise<readonly Copies[]> {
   if (copies.length === 0) return [];
-  const foldersOf = (one: StoredCopies): readonly string[] =>
+  const foldersOf = (one: Copies): readonly string[] =>
     [false, true].map((isEncrypted) => tableCopiesFolder(installationSecret, { ...one, isEncrypted }));
   const sealedAddress = operations.seal('vault-address', JSON.stringify(address));
   const request = { sealedAddress, folders: copies.flatMap(foldersOf) };
   const order = { name: 'find-copies', kind: 'find-copies', request };
-  const found = Parse(
-    Type.Record(Type.String(), Type.Array(Type.String())),
-    await runOnce(operations, order, signal),
-  );
+  const answer = await runOnce(operations, order, signal).catch((error: unknown) => {
+    // The manager with the metadata server may still have an earlier version, which cannot look.
+    if (error instanceof KlusterError && error.kind === 'manager_refused') return null;
+    throw error;
+  });
+  if (answer === null) return [];
+  const found = Parse(Type.Record(Type.String(), Type.Array(Type.String())), answer);
   return copies.filter((one) => {
     const ids = foldersOf(one).flatMap((folder) => found[folder] ?? []);
     return one.state === 'done' ? !ids.includes(tableCopyId(one.job)) : ids.length === 0;

@@ -13,14 +13,23 @@ type Context = Pick<StepContext<Services>, 'services' | 'signal' | 'note'>;
 type Storage = Pick<BackupStorage, 'name' | 'address'>;
 
 /** In ms; for one small object. */
-const answerMs = 15_000;
-/** Some network file systems show a new file to other machines only after a moment. */
-const looks = { attempts: 4, firstDelayMs: 500, maximumDelayMs: 2000 };
+export const answerMs = 15_000;
+/** Some network file systems show a new file to other machines only after many seconds. */
+const looks = { attempts: 7, firstDelayMs: 500, maximumDelayMs: 15_000 };
 
 class NotSeen extends KlusterError {}
 
 export const sharingAdvice =
   'Mount the same file system there on the machines of all nodes and managers, or use a storage that all of them reach, such as S3';
+
+/** Each machine once, without those that are away. */
+export function presentMachines(
+  { liveness }: Services,
+  places: readonly AgentPlace[],
+): readonly AgentPlace[] {
+  const present = places.filter((place) => !isAway(liveness, place));
+  return [...new Map(present.map((place) => [place.hostaddr, place])).values()];
+}
 
 /**
  * One path can be another directory on each machine. So the manager writes a mark, and the machines look for it. A machine that
@@ -33,8 +42,7 @@ export async function requireSameStorage(
   machines: readonly AgentPlace[],
 ): Promise<void> {
   const { services, signal } = context;
-  const present = machines.filter((machine) => !isAway(services.liveness, machine));
-  let unsure = [...new Map(present.map((machine) => [machine.hostaddr, machine])).values()];
+  let unsure = presentMachines(services, machines);
   if (unsure.length === 0) return;
   const marks: ImageName[] = [];
   try {
@@ -88,6 +96,8 @@ async function lacksMarks(
     return missing.size === marks.length;
   } catch (error) {
     signal.throwIfAborted();
+    // It has missed the earlier marks.
+    if (marks.length > 1) return true;
     await context.note(`it was not tested whether ${machine.hostaddr} shares ${name}: ${errorText(error)}`);
     return false;
   }

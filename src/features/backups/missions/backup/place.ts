@@ -6,8 +6,6 @@ import type { OperationHost } from '../../../../base/client/agent-operation.ts';
 import type { StepContext } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import type { VaultAddress } from '../../../../base/vault/address.ts';
-import type { AgentPlace } from '../../../../base/core/model.ts';
-import { requireSameStorage } from '../backup-storage/same-storage.ts';
 
 /**
  * The storage with this name, or the first one without a name.
@@ -42,18 +40,6 @@ export async function placeOfCluster(
     signal,
   );
   return used ?? requirePlace(services, undefined, signal);
-}
-
-/**
- * Call it before these machines store something. Machines join and mounts go after a storage was registered.
- * @throws KlusterError no_backup_storage, vault_refused, vault_unreachable
- */
-export async function requireSharedPlace(
-  context: StepContext<Services>,
-  name: string,
-  machines: readonly AgentPlace[],
-): Promise<void> {
-  await requireSameStorage(context, await requirePlace(context.services, name, context.signal), machines);
 }
 
 /** A backup storage as agents' operations expect it. */

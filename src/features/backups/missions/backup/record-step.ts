@@ -7,7 +7,7 @@ import type { Step } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import { describeBackups } from './describe.ts';
 import { seriesOf, stepPaths, storedImage, type BackupPrepared } from './prepared.ts';
-import { requireImages } from './require-images.ts';
+import { noteSeparateMachines, requireImages } from './require-images.ts';
 import { storeRetry } from './store-steps.ts';
 
 /** Completes the backup: writes its description to the storage and to the catalog. */
@@ -38,6 +38,9 @@ export function recordBackup(cluster: number, prepared: BackupPrepared): Step<Se
       const stored = [...shards, metadata];
       const images = stored.map(({ id: image, gtids: _gtids, kept: _kept, ...one }) => ({ ...one, image }));
       await requireImages(context, prepared.storage, images);
+      const nodes = await catalog.readStorageNodes({ clusterId: clusterId(cluster) }, signal);
+      const image = { folder: metadata.folder, image: metadata.id };
+      await noteSeparateMachines(context, { storage: prepared.storage, image }, nodes);
       const takenAt = new Date(Math.max(...images.map((image) => Date.parse(image.takenAt))));
       const { known, nickName } = await catalog.database.read(async (sql) => {
         const found = await catalog.clusters.find(sql, clusterId(cluster));

@@ -1,17 +1,19 @@
+import { Parse } from 'typebox/value';
 import { runOperation, type OperationHost } from '../../../../base/client/agent-operation.ts';
 import { defaultRetention, type Retention } from '../../../../base/core/backups/retention.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
-import { metadataShardId, shardId, type InstanceId } from '../../../../base/core/ids.ts';
+import { shardId, type InstanceId } from '../../../../base/core/ids.ts';
 import type { Json } from '../../../../base/core/json.ts';
-import { colonAddress, type StorageNode } from '../../../../base/core/model.ts';
+import { colonAddress } from '../../../../base/core/model.ts';
 import { metadataStorers } from '../../../../control/jobs/metadata-storers.ts';
 import type { RetryPolicy, Step, StepContext } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import { chooseSource } from '../../../../control/missions/nodes/clone-source.ts';
 import { readShard } from '../../../../control/missions/nodes/shard-now.ts';
 import { folderOf, metadataFolder } from '../../../../base/core/backups/folders.ts';
-import { requireSharedPlace, sealedPlace, type PlaceOrder } from './place.ts';
-import { seriesOf, type BackedUpCluster, type BackupPrepared } from './prepared.ts';
+import { sealedPlace, type PlaceOrder } from './place.ts';
+import { seriesOf, storedImage, type BackedUpCluster, type BackupPrepared } from './prepared.ts';
+import { requireImages } from './require-images.ts';
 import { stalledMs } from '../../../../base/core/progress.ts';
 import { sharedSince } from './shared-image.ts';
 
@@ -36,10 +38,6 @@ type Context = StepContext<Services>;
 
 const keyOf = ({ jobId }: Context, name: string): string => `backup-${String(jobId)}-${name}`;
 
-/** Each of these nodes can get the task to store the binary logs, for example after a failover. */
-const storingNodes = (nodes: readonly StorageNode[]): readonly StorageNode[] =>
-  nodes.filter(({ status }) => status === 'active');
-
 /** Copies a shard from the replica with the smallest lag, or from the primary if no replica can be copied. */
 export function storeShard(
   prepared: BackedUpCluster,
@@ -61,7 +59,6 @@ export function storeShard(
       const { services, signal } = context;
       if (await isGone(context)) return null;
       const now = await readShard(services, shardId(shard.id), signal);
-      await requireSharedPlace(context, prepared.storage, storingNodes(now.nodes));
       const wish = { except: [], allowPrimary: true, maximumDelay, negligibleDelay, avoidsDonors: true };
       const source = await chooseSource(now, wish, signal);
       const folder = folderOf(services, series, shard.name);
@@ -104,8 +101,6 @@ export function storeMetadata(
     retry: storeRetry,
     async run(context) {
       const { catalog } = context.services;
-      const servers = await catalog.shardRecords.find(metadataShardId, context.signal);
-      await requireSharedPlace(context, prepared.storage, storingNodes(servers?.nodes ?? []));
       const [{ host, instanceId }] = await metadataStorers(context.services, context.signal);
       // All clusters share the metadata images, so this backup must keep the images that the backups of other
       // clusters need.
@@ -120,7 +115,7 @@ export function storeMetadata(
       };
       // A backup that somebody asks for depends on no earlier logs.
       const mayShare = context.isOwnJob && series.series === '' && prepared.shards.length > 0;
-      return store(context, {
+      const stored = await store(context, {
         host,
         instanceId,
         name: 'metadata',
@@ -131,6 +126,12 @@ export function storeMetadata(
         needed,
         canWait,
       });
+      // No step records a backup of the metadata alone.
+      if (prepared.shards.length === 0) {
+        const image = { name: 'metadata', folder: place.folder, image: Parse(storedImage, stored).id };
+        await requireImages(context, prepared.storage, [image]);
+      }
+      return stored;
     },
     async undo(context) {
       const { services, signal } = context;

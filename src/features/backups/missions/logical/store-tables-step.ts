@@ -9,7 +9,9 @@ import { colonAddress, type ComputeNode } from '../../../../base/core/model.ts';
 import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
 import type { RetryPolicy, Step } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
-import { requireSharedPlace, sealedPlace } from '../backup/place.ts';
+import { missingCopies } from '../backup-storage/copies-there.ts';
+import { sharingAdvice } from '../backup-storage/same-storage.ts';
+import { requirePlace, sealedPlace } from '../backup/place.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { readClusterAccounts } from '../../../../control/missions/nodes/accounts.ts';
 import {
@@ -54,8 +56,7 @@ export function storeTablesStep(
         return { host, error: null };
       } catch (error) {
         context.signal.throwIfAborted();
-        const isFinal =
-          error instanceof KlusterError && ['tables_not_found', 'vault_refused'].includes(error.kind);
+        const isFinal = error instanceof KlusterError && error.kind === 'tables_not_found';
         if (!isFinal && context.attempt < retry.attempts) throw error;
         return { host, error: errorText(error) };
       }
@@ -84,7 +85,6 @@ async function store(context: Context, { prepared, entry, comp }: Storing): Prom
   if (named === undefined || tables.length === 0)
     throw new KlusterError('tables_not_found', `there is no table ${entry.tables}`);
   const { clusterName, isEncrypted, storage } = prepared;
-  await requireSharedPlace(context, storage, [comp]);
   const id = clusterId(prepared.clusterId);
   const accounts = await readClusterAccounts(services, id, signal);
   const passwords = { compute: accounts.compute_superuser.password, storage: accounts.management.password };
@@ -114,6 +114,13 @@ async function store(context: Context, { prepared, entry, comp }: Storing): Prom
   };
   const operation = { key: keyOf(context), kind: 'store-tables', request, onProgress: context.work };
   await runOperation(host, operation, signal);
+  const { address } = await requirePlace(services, storage, signal);
+  const copy = { clusterName, tables: entry.tables, job: jobId, state: 'done' } as const;
+  if ((await missingCopies(services, address, [copy], signal)).length > 0)
+    throw new KlusterError(
+      'backups_not_found',
+      `the manager on ${services.metadata.hostaddr} does not find the copy that ${comp.hostaddr} has stored in the backup storage ${storage}. ${sharingAdvice}`,
+    );
 }
 
 async function tablesThere(

@@ -6,6 +6,7 @@ import { clusterId, instanceId } from '../../../../base/core/ids.ts';
 import { colonAddress } from '../../../../base/core/model.ts';
 import type { Step, StepContext } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
+import { requireSameStorage } from '../backup-storage/same-storage.ts';
 import { requirePlace, sealedPlace } from '../backup/place.ts';
 import { storeRetry } from '../backup/store-steps.ts';
 import type { RebuildingNode } from '../../../../control/missions/rebuild-node/prepared.ts';
@@ -25,6 +26,8 @@ export function backupOldData(order: OldDataOrder): Step<Services> {
     retry: storeRetry,
     async run(context) {
       const { services, signal } = context;
+      // The job deletes the node's data next.
+      await requireSameStorage(context, await requirePlace(services, backup.storage, signal), [node]);
       const old = oldDataOf(context, order);
       const host = services.agents.of(node);
       const place = await sealedPlace(context, host, {
