@@ -234,6 +234,7 @@ describe('a group that elects another primary', () => {
 
       await installation.startAgent(old.hostaddr);
       await expect.poll(everyNode, patient).toEqual(['active', 'active', 'active']);
+      await expectHealthy(installation.client);
       await lockInfo(old);
       const elected = await source();
       await installation.done('manual_switch', {
