@@ -178,7 +178,8 @@ describe('the check of an import', { timeout: 480_000 }, () => {
     onTestFinished(() => other.stop());
     await other.query(`CREATE TABLE keyless (n int, twice int GENERATED ALWAYS AS (n * 2));
       CREATE TABLE keyed (n int PRIMARY KEY, twice int GENERATED ALWAYS AS (n * 2), wait interval, id uuid DEFAULT uuidv7());
-      INSERT INTO keyed (n, wait) VALUES (1, 'infinity'); CREATE ROLE helper; GRANT MAINTAIN ON keyed TO helper`);
+      INSERT INTO keyed (n, wait) VALUES (1, 'infinity'); CREATE ROLE helper; GRANT MAINTAIN ON keyed TO helper;
+      ALTER DEFAULT PRIVILEGES GRANT SELECT ON LARGE OBJECTS TO helper`);
     const checked = await new DefinitionImport(node, other.address).check();
     expect(texts(errorsOf(checked))).toEqual({
       'table public.keyless': has('virtual column twice'),
@@ -187,6 +188,7 @@ describe('the check of an import', { timeout: 480_000 }, () => {
     });
     expect(texts(checked.report.findings)).toMatchObject({
       'privilege MAINTAIN': has('keyed'),
+      'default privileges on large objects': has('owner'),
       memberships: has('owner in helper'),
     });
   });

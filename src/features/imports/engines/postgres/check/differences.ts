@@ -93,6 +93,13 @@ const differences: readonly Difference[] = [
   },
   {
     severity: 'warning',
+    object: 'default privileges on large objects',
+    problem: 'They are not copied. These roles have some:',
+    advice: 'Grant the privileges on new large objects in the cluster.',
+    query: "SELECT defaclrole::regrole FROM pg_default_acl WHERE defaclobjtype = 'L'",
+  },
+  {
+    severity: 'warning',
     object: 'security labels',
     problem: 'They are not copied. These objects have one:',
     advice: 'Check what their provider protects.',
