@@ -1,8 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { changedDefinitions } from '../../../src/features/imports/engines/postgres/definitions/fingerprint.ts';
 import { withSource } from '../../../src/features/imports/engines/postgres/source-connection.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { run } from '../../support/import/definition-ground.ts';
+import { firstFingerprint } from '../../support/import/first-fingerprint.ts';
 import { isOutdated, RevisedImport } from '../../support/import/revised-import.ts';
 import { migratedSchema, migrateSource } from '../../support/import/source-migration.ts';
 import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';
@@ -26,6 +28,15 @@ afterAll(() => source.stop());
 
 const define = (database: string, ...schema: readonly string[]) =>
   RevisedImport.define({ node, source }, database, ...schema);
+
+/** Gives the import the fingerprint that an earlier build would have stored. */
+async function asOfEarlierBuild(one: RevisedImport): Promise<void> {
+  const { request } = one;
+  const fingerprint = await withSource(request.source, request.signal, firstFingerprint);
+  one.request = { ...request, plan: { ...request.plan, fingerprint } };
+}
+
+const isSettled = ({ definitions }: Parameters<typeof isOutdated>[0]): boolean => definitions !== undefined;
 
 describe('a revision of an import', { timeout }, () => {
   it('copies only rewritten tables again, although it is interrupted again and again', async () => {
@@ -190,5 +201,92 @@ describe('a revision of an import', { timeout }, () => {
     ).rejects.toThrow(
       /public\.cache \(The table is unlogged.*not the owner of public\.alien.*settings of the database/u,
     );
+  });
+});
+
+describe('small changes of definitions', { timeout }, () => {
+  const schema = `
+    CREATE DOMAIN tags AS text[]; CREATE TYPE point2 AS (x int, y int); CREATE DOMAIN spot AS point2; CREATE SEQUENCE free;
+    CREATE TABLE tagged (id int PRIMARY KEY, tags tags); INSERT INTO tagged VALUES (1, '{a}');
+    CREATE TABLE pair (a int, b int, c int, word text, other text, during tsrange, PRIMARY KEY (a, b),
+      CONSTRAINT apart EXCLUDE USING gist (during WITH &&), CONSTRAINT low CHECK (a < 9),
+      CONSTRAINT own FOREIGN KEY (a, c) REFERENCES pair ON DELETE SET NULL);
+    INSERT INTO pair VALUES (1, 1, 1, 'a'); CREATE UNIQUE INDEX once ON pair (word); CREATE INDEX sorted ON pair (other);
+    CREATE INDEX packed ON pair (c); CREATE AGGREGATE total(int) (sfunc = int4pl, stype = int, initcond = '0');
+    CREATE TABLE tree (n int) PARTITION BY LIST (n); CREATE TABLE leaf PARTITION OF tree DEFAULT; CREATE INDEX below ON leaf (n);
+    CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'; COMMENT ON FUNCTION pass IS 'old';
+    CREATE TRIGGER passing AFTER INSERT ON pair FOR EACH ROW EXECUTE FUNCTION pass(); CREATE POLICY every ON pair USING (true)`;
+
+  /** Only a change of the fingerprint causes a revision. */
+  async function followsByItself(one: RevisedImport, statement: string): Promise<readonly string[]> {
+    await one.onSource(statement);
+    const check = withSource(one.request.source, one.request.signal, (session) =>
+      changedDefinitions(session, one.request.plan.fingerprint),
+    );
+    expect.soft(await check, statement).not.toEqual([]);
+    return one.follows();
+  }
+
+  it('arrive in the cluster', async () => {
+    const one = await define('small', schema);
+    await one.work();
+    expect(await followsByItself(one, "ALTER DOMAIN tags SET DEFAULT '{}'")).toEqual(['tagged']);
+    for (const statement of [
+      'ALTER DOMAIN spot SET NOT NULL; GRANT USAGE ON TYPE point2 TO writers',
+      `DROP INDEX once, sorted; CREATE UNIQUE INDEX once ON pair (word) NULLS NOT DISTINCT;
+       CREATE INDEX sorted ON pair (other COLLATE "C"); ALTER INDEX packed SET (fillfactor = 50)`,
+      `ALTER TABLE pair DROP CONSTRAINT own, ADD CONSTRAINT own FOREIGN KEY (a, c) REFERENCES pair ON DELETE SET NULL (c),
+         DROP CONSTRAINT apart, ADD CONSTRAINT apart EXCLUDE USING gist (during WITH -|-)`,
+      `COMMENT ON FUNCTION pass IS NULL; COMMENT ON DOMAIN tags IS 'a'; COMMENT ON TYPE point2 IS 'b'; COMMENT ON INDEX once IS 'c';
+       COMMENT ON INDEX pair_pkey IS 'd'; COMMENT ON CONSTRAINT low ON pair IS 'e'; COMMENT ON CONSTRAINT own ON pair IS 'f';
+       COMMENT ON TRIGGER passing ON pair IS 'g'; COMMENT ON POLICY every ON pair IS 'h'; COMMENT ON SCHEMA public IS 'i'`,
+      "ALTER SEQUENCE free OWNED BY pair.a; CREATE OR REPLACE AGGREGATE total(int) (sfunc = int4pl, stype = int, initcond = '1')",
+      'ALTER SEQUENCE free OWNED BY tagged.id; CREATE INDEX above ON ONLY tree (n)',
+      'ALTER SEQUENCE free OWNED BY NONE; ALTER INDEX above ATTACH PARTITION below',
+    ])
+      expect(await followsByItself(one, statement), statement).toEqual([]);
+    await one.expectEqual();
+  });
+
+  it('stop the import if they concern a role or the database, until they are taken back', async () => {
+    await run(source.superuser, 'CREATE ROLE limited');
+    const one = await define('limits', 'CREATE TABLE item (id int); GRANT SELECT ON item TO limited');
+    for (const [statement, back, name] of [
+      ['ALTER ROLE limited CONNECTION LIMIT 3', 'ALTER ROLE limited CONNECTION LIMIT -1', 'role limited'],
+      ["COMMENT ON DATABASE limits IS 'new'", 'COMMENT ON DATABASE limits IS NULL', 'the database'],
+    ] as const) {
+      await run(source.superuser, statement);
+      await expect(one.revise()).rejects.toThrow(`cannot follow this DDL on the source: ${name} (changed)`);
+      await run(source.superuser, back);
+      expect(await one.revise()).toEqual([]);
+    }
+  });
+
+  it('arrive after an update, also if the earlier build has missed them', async () => {
+    const one = await define('updated', schema, 'CREATE EXTENSION citext; GRANT SELECT ON pair TO writers');
+    await asOfEarlierBuild(one);
+    await one.onSource("ALTER DOMAIN spot SET NOT NULL; COMMENT ON INDEX once IS 'missed'");
+    expect(await one.work(isSettled)).toMatchObject({ definitions: 'outdated' });
+    expect(await one.follows()).toEqual([]);
+    expect(await one.work(isSettled)).toMatchObject({ definitions: 'current' });
+    await one.expectEqual();
+  });
+
+  it('are not mistaken for statements that an earlier build has written in another way', async () => {
+    const defaults = 'ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO writers';
+    const one = await define('reworded', 'CREATE TABLE item (id int)', defaults);
+    await asOfEarlierBuild(one);
+    const entry = one.request.plan.inventory?.find(({ name }) => name.startsWith('default acl'));
+    (entry ?? expect.fail('the plan has no default privileges')).digest = 'other';
+    expect(await one.follows()).toEqual([]);
+    await one.expectEqual();
+  });
+
+  it('stop an import of an earlier build where that build would have stopped it', async () => {
+    await run(source.superuser, 'CREATE ROLE promoted');
+    const one = await define('stopped', 'CREATE TABLE item (id int); GRANT SELECT ON item TO promoted');
+    await asOfEarlierBuild(one);
+    await run(source.superuser, 'ALTER ROLE promoted LOGIN');
+    await expect(one.revise()).rejects.toThrow(/on the source: role promoted \(changed\)$/u);
   });
 });

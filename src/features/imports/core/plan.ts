@@ -116,6 +116,8 @@ const Fingerprint = Type.Object({
   lazyColumns: Names,
   /** The names of objects that may change. */
   ignored: Type.Optional(Names),
+  /** The first version has no number, and misses some DDL. */
+  version: Type.Optional(Type.Integer()),
 });
 
 /** Why objects are left out. Each revision finds out again what else must stay behind with them. */

@@ -27,7 +27,8 @@ export type Facts = RowsFacts & { readonly bytes: number };
 export interface RowsRun {
   readonly name: string;
   readonly turn: number;
-  readonly plan: Pick<ImportPlan, 'tables' | 'sequences' | 'searchPath' | 'revision'>;
+  readonly plan: Pick<ImportPlan, 'tables' | 'sequences' | 'searchPath' | 'revision'> &
+    Partial<Pick<ImportPlan, 'fingerprint'>>;
   readonly source: SourceAddress;
   readonly comps: readonly SqlAddress[];
   readonly progress: Progress;

@@ -74,7 +74,6 @@ async function arrange(source: SqlSession, read: Read, plan: ImportPlan, targetV
         ? []
         : `${name} (${refusal.problem})`,
     ),
-    ...(await changedDefinitions(source, plan.fingerprint)).filter((change) => unfollowed.test(change)),
   ];
   return {
     ...relations,
@@ -104,7 +103,10 @@ export async function revisePlan(request: DefineRequest): Promise<ImportPlan | K
     const { result: read, fingerprint } = await readAgain(source, plan);
     const { items, obstacles, ...planned } = await arrange(source, read, plan, version);
     const next = nextRevision({ revision, inventory }, items, late);
-    const all = [...obstacles, ...next.fixed.map((name) => `${name} (changed)`)];
+    const changes = await changedDefinitions(source, plan.fingerprint);
+    // Without DDL, these differ only because an earlier version has written their statements in another way.
+    const fixed = changes.length === 0 ? [] : next.fixed.map((name) => `${name} (changed)`);
+    const all = [...obstacles, ...changes.filter((change) => unfollowed.test(change)), ...fixed];
     return all.length === 0
       ? { ...plan, ...planned, fingerprint, revision: next.revision }
       : new KlusterError(
