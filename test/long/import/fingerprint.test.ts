@@ -171,6 +171,8 @@ describe.each(installations)('the fingerprint of a source in $directory', (insta
       for (const part of [...variedSchema, plain]) await source.query(part);
       await withSource(source.address, AbortSignal.timeout(200_000), async (session) => {
         const [first, earlier] = [await readFingerprint(session), await firstFingerprint(session)];
+        // Agents and managers of an earlier build read the same plan.
+        expect(first).toMatchObject(earlier);
         await session.query('SET search_path = public');
         for (const statement of harmless) {
           await session.query(statement);

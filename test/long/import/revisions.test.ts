@@ -36,8 +36,6 @@ async function asOfEarlierBuild(one: RevisedImport): Promise<void> {
   one.request = { ...request, plan: { ...request.plan, fingerprint } };
 }
 
-const isSettled = ({ definitions }: Parameters<typeof isOutdated>[0]): boolean => definitions !== undefined;
-
 describe('a revision of an import', { timeout }, () => {
   it('copies only rewritten tables again, although it is interrupted again and again', async () => {
     const one = await define('usual', migratedSchema);
@@ -253,6 +251,11 @@ describe('small changes of definitions', { timeout }, () => {
     const one = await define('limits', 'CREATE TABLE item (id int); GRANT SELECT ON item TO limited');
     for (const [statement, back, name] of [
       ['ALTER ROLE limited CONNECTION LIMIT 3', 'ALTER ROLE limited CONNECTION LIMIT -1', 'role limited'],
+      [
+        "ALTER ROLE limited VALID UNTIL '2098-01-01'",
+        "ALTER ROLE limited VALID UNTIL 'infinity'",
+        'role limited',
+      ],
       ["COMMENT ON DATABASE limits IS 'new'", 'COMMENT ON DATABASE limits IS NULL', 'the database'],
     ] as const) {
       await run(source.superuser, statement);
@@ -262,13 +265,13 @@ describe('small changes of definitions', { timeout }, () => {
     }
   });
 
-  it('arrive after an update, also if the earlier build has missed them', async () => {
+  it('that an earlier build has missed arrive with the next revision', async () => {
     const one = await define('updated', schema, 'CREATE EXTENSION citext; GRANT SELECT ON pair TO writers');
     await asOfEarlierBuild(one);
     await one.onSource("ALTER DOMAIN spot SET NOT NULL; COMMENT ON INDEX once IS 'missed'");
-    expect(await one.work(isSettled)).toMatchObject({ definitions: 'outdated' });
-    expect(await one.follows()).toEqual([]);
-    expect(await one.work(isSettled)).toMatchObject({ definitions: 'current' });
+    await one.work();
+    expect(await followsByItself(one, 'CREATE INDEX later ON pair (b)')).toEqual([]);
+    expect(await followsByItself(one, "COMMENT ON INDEX later IS 'noticed'")).toEqual([]);
     await one.expectEqual();
   });
 
@@ -278,7 +281,7 @@ describe('small changes of definitions', { timeout }, () => {
     await asOfEarlierBuild(one);
     const entry = one.request.plan.inventory?.find(({ name }) => name.startsWith('default acl'));
     (entry ?? expect.fail('the plan has no default privileges')).digest = 'other';
-    expect(await one.follows()).toEqual([]);
+    expect(await followsByItself(one, 'CREATE INDEX ON item (id)')).toEqual([]);
     await one.expectEqual();
   });
 

@@ -106,18 +106,22 @@ export type PlannedSequence = Static<typeof PlannedSequence>;
 
 export const PartitionedTable = Type.Object({ ...Relation.properties, owner: Type.String() });
 
-/** What the definitions of the source were when the plan was made. */
-const Fingerprint = Type.Object({
+export const Digests = Type.Object({
   /** Of all `objects`. */
   digest: Type.String(),
   /** A digest for the name of each object. */
   objects: Type.Record(Type.String(), Type.String()),
+});
+
+/** What the definitions of the source were when the plan was made. */
+const Fingerprint = Type.Object({
+  /** Earlier builds write and read only these digests, which miss some DDL. */
+  ...Digests.properties,
+  complete: Type.Optional(Digests),
   /** Columns whose row in pg_attribute VACUUM FULL would change, and whose default shows a new type instead; as `oid.number`. */
   lazyColumns: Names,
   /** The names of objects that may change. */
   ignored: Type.Optional(Names),
-  /** The first version has no number, and misses some DDL. */
-  version: Type.Optional(Type.Integer()),
 });
 
 /** Why objects are left out. Each revision finds out again what else must stay behind with them. */

@@ -16,7 +16,6 @@ export const importRowsOperation = defineOperation({
   subject: () => null,
   async run({ secret, signal, report }, request) {
     const { name, turn, plan, bytesPerSecond, comparison } = request;
-    const isFirstPlan = (plan.revision?.number ?? 0) === 0;
     let now: Facts = {
       stage: 'preparing',
       tables: plan.tables.length,
@@ -26,7 +25,7 @@ export const importRowsOperation = defineOperation({
       lagMs: null,
       transactions: 0,
       comparison: null,
-      definitions: isFirstPlan && plan.fingerprint.version !== undefined ? 'current' : 'applying',
+      definitions: (plan.revision?.number ?? 0) === 0 ? 'current' : 'applying',
       error: null,
     };
     const reportFacts = (changed: Partial<Facts>): void => {

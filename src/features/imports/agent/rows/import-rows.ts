@@ -128,8 +128,7 @@ function begin(run: Attempt, stored: Start | null): Promise<Start> {
 function watchSource(run: Attempt): Promise<never> {
   const { name, plan, signal } = run;
   return withControl(run, async (source) => {
-    // A revision finds the DDL that the first version of the fingerprint has missed, and replaces it.
-    let hasChanged = plan.revision !== undefined && plan.fingerprint?.version === undefined;
+    let hasChanged = false;
     for (let checkAt = 0; ; await sleep(sampleMs, signal)) {
       if (run.isSettled) run.report({ definitions: hasChanged ? 'outdated' : 'current' });
       const { lsn } = await readWal(source);

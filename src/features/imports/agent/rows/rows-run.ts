@@ -27,8 +27,7 @@ export type Facts = RowsFacts & { readonly bytes: number };
 export interface RowsRun {
   readonly name: string;
   readonly turn: number;
-  readonly plan: Pick<ImportPlan, 'tables' | 'sequences' | 'searchPath' | 'revision'> &
-    Partial<Pick<ImportPlan, 'fingerprint'>>;
+  readonly plan: Pick<ImportPlan, 'tables' | 'sequences' | 'searchPath' | 'revision'>;
   readonly source: SourceAddress;
   readonly comps: readonly SqlAddress[];
   readonly progress: Progress;

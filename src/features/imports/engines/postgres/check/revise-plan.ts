@@ -104,8 +104,11 @@ export async function revisePlan(request: DefineRequest): Promise<ImportPlan | K
     const { items, obstacles, ...planned } = await arrange(source, read, plan, version);
     const next = nextRevision({ revision, inventory }, items, late);
     const changes = await changedDefinitions(source, plan.fingerprint);
-    // Without DDL, these differ only because an earlier version has written their statements in another way.
-    const fixed = changes.length === 0 ? [] : next.fixed.map((name) => `${name} (changed)`);
+    // Default privileges can also differ because an earlier version has written their statements in another way.
+    const hasNewDefaults = changes.some((change) => change.startsWith('default privileges of '));
+    const fixed = next.fixed
+      .filter((name) => hasNewDefaults || !name.startsWith('default acl'))
+      .map((name) => `${name} (changed)`);
     const all = [...obstacles, ...changes.filter((change) => unfollowed.test(change)), ...fixed];
     return all.length === 0
       ? { ...plan, ...planned, fingerprint, revision: next.revision }

@@ -1,3 +1,5 @@
+import assert from 'node:assert/strict';
+import { quoteIdentifier } from '../../../../../base/engines/postgres/quote.ts';
 import { firstUserOid, inUserSchema, isImportName, newerColumn } from './catalog-query.ts';
 
 // The rows of the catalogs themselves are hashed: pg_get_viewdef and its kin take locks, and far more time.
@@ -16,8 +18,27 @@ const objectsOf = (catalog: string, name: string, rest: string, content = 'o::te
 export const detail = (name: string, content: string, from: string): Part =>
   `SELECT ${name}, NULL::regclass, NULL::oid, (${content})::text FROM ${from}`;
 
-/** `columns`: separated by commas. It does not matter if a version of PostgreSQL lacks some. */
-const without = (row: string, columns: string): string => `(to_jsonb(${row}) - '{${columns}}'::text[])::text`;
+/** The columns of each catalog in this version of PostgreSQL. */
+type Columns = ReadonlyMap<string, readonly string[]>;
+
+export const catalogColumns = `
+  SELECT relname::text AS catalog, array_agg(attname::text ORDER BY attnum) AS columns
+    FROM pg_class c JOIN pg_attribute ON attrelid = c.oid AND attnum > 0
+   WHERE relnamespace = 'pg_catalog'::regnamespace
+     AND relname IN ('pg_class', 'pg_index', 'pg_trigger', 'pg_constraint', 'pg_roles', 'pg_auth_members') GROUP BY relname`;
+
+/** The text of a row of a catalog, without the columns that `omitted` lists with commas. to_jsonb is several times slower. */
+type RowText = (catalog: string, row: string, omitted: string) => string;
+
+const rowText =
+  (columns: Columns): RowText =>
+  (catalog, row, omitted) => {
+    const names = new Set(omitted.split(/,\s*/u));
+    const all = columns.get(catalog);
+    assert(all !== undefined, catalog);
+    const kept = all.filter((name) => !names.has(name)).map((name) => `${row}.${quoteIdentifier(name)}`);
+    return `ROW(${kept.join(', ')})::text`;
+  };
 
 const named = (word: string, schema: string, name: string): string =>
   `'${word} ' || ${schema}::regnamespace || '.' || quote_ident(${name})`;
@@ -106,16 +127,16 @@ const ofStorage = `relfilenode, reltoastrelid, reltablespace, relrewrite, relpag
   relfrozenxid, relminmxid, relhasindex, relhasrules, relhastriggers, relhassubclass, relispopulated, relreplident`;
 
 /** REINDEX CONCURRENTLY gives an index a new oid, and its expressions lose their places in the statement. */
-const index = `concat(
-  regexp_replace(${without('i', 'indexrelid, indisclustered, indcheckxmin, indisreplident')}, ':location -?[0-9]+', '', 'g'),
+const index = (without: RowText): string => `concat(
+  regexp_replace(${without('pg_index', 'i', 'indexrelid, indisclustered, indcheckxmin, indisreplident')}, ':location -?[0-9]+', '', 'g'),
   (o.relam, o.reloptions, (SELECT inhparent FROM pg_inherits WHERE inhrelid = o.oid),
    ARRAY(SELECT (attnum, attoptions) FROM pg_attribute WHERE attrelid = o.oid AND attoptions IS NOT NULL ORDER BY attnum)))`;
 
-const relations: readonly Part[] = [
+const relations = (without: RowText): readonly Part[] => [
   // The shards do not get the storage parameters of tables.
   `SELECT name, 'pg_class'::regclass, oid,
-          concat(${without('o', `${ofStorage}, reloptions`)}, CASE WHEN relkind <> 'r' THEN reloptions END) FROM relation o`,
-  // to_jsonb would convert attmissingval, and lock its type. The outer column stands in for the one that PostgreSQL 13 lacks.
+          concat(${without('pg_class', 'o', `${ofStorage}, reloptions`)}, CASE WHEN relkind <> 'r' THEN reloptions END) FROM relation o`,
+  // The text of attmissingval would lock its type. The outer column stands in for the one that PostgreSQL 13 lacks.
   detail(
     'one.name',
     'one.content',
@@ -134,7 +155,7 @@ const relations: readonly Part[] = [
     named('index', 'o.relnamespace', 'o.relname'),
     `JOIN pg_index i ON i.indexrelid = o.oid JOIN relation r ON r.oid = i.indrelid
       WHERE (i.indisvalid OR r.relkind = 'p') AND NOT ${isImportName('o.relname')}`,
-    index,
+    index(without),
   ),
   // Before PostgreSQL 15, the copy of a trigger for a partition is internal.
   objectsOf(
@@ -142,18 +163,25 @@ const relations: readonly Part[] = [
     triggerName,
     `JOIN relation r ON r.oid = tgrelid
       WHERE (NOT tgisinternal OR tgparentid <> 0 AND tgconstraint = 0) AND NOT ${isImportName('tgname')}`,
-    without('o', 'oid'),
+    without('pg_trigger', 'o', 'oid'),
   ),
-  objectsOf('pg_constraint', constraintName, `WHERE ${isWatchedConstraint}`, without('o', 'oid, conindid')),
+  objectsOf(
+    'pg_constraint',
+    constraintName,
+    `WHERE ${isWatchedConstraint}`,
+    without('pg_constraint', 'o', 'oid, conindid'),
+  ),
 ];
 
-/** The import does not copy the first three. The text of a time depends on the zone of the session. */
-const role = `${without('r', 'rolsuper, rolreplication, rolpassword, rolvaliduntil')}, extract(epoch FROM rolvaliduntil),
+/** The import does not copy the first three. The text of a time depends on the zone of the session, and only 'infinity' takes an expiry back. */
+const role = (
+  without: RowText,
+): string => `${without('pg_roles', 'r', 'rolsuper, rolreplication, rolpassword, rolvaliduntil')}, extract(epoch FROM nullif(rolvaliduntil, 'infinity')),
   shobj_description(r.oid, 'pg_authid'),
-  ARRAY(SELECT DISTINCT ${without('m', 'oid, grantor')} COLLATE "C" FROM pg_auth_members m
+  ARRAY(SELECT DISTINCT ${without('pg_auth_members', 'm', 'oid, grantor')} COLLATE "C" FROM pg_auth_members m
          WHERE r.oid IN (roleid, member) AND (${givesPrivileges} OR NOT admin_option) ORDER BY 1)`;
 
-const others: readonly Part[] = [
+const others = (without: RowText): readonly Part[] => [
   // Array types, and the row types of tables, come with other objects.
   `${inSchemas('pg_type', 'typ', 'type')} AND (typtype, typcategory) <> ('b', 'A')
      AND (typrelid = 0 OR typrelid IN (SELECT oid FROM relation WHERE relkind = 'c'))`,
@@ -184,7 +212,11 @@ const others: readonly Part[] = [
     'o',
     `pg_db_role_setting o WHERE setdatabase = (SELECT oid FROM pg_database WHERE ${isThisDatabase}) OR (setdatabase, setrole) = (0, 0)`,
   ),
-  detail(`'role ' || rolname`, role, `pg_roles r WHERE ${isWatchedRole}`),
+  detail(`'role ' || rolname`, role(without), `pg_roles r WHERE ${isWatchedRole}`),
 ];
 
-export const presentParts: readonly Part[] = [...commonParts, ...relations, ...others];
+export const presentParts = (columns: Columns): readonly Part[] => [
+  ...commonParts,
+  ...relations(rowText(columns)),
+  ...others(rowText(columns)),
+];

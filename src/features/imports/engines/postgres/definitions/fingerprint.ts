@@ -2,9 +2,9 @@ import Type from 'typebox';
 import { KlusterError } from '../../../../../base/core/errors/kluster-error.ts';
 import { textOf, type SqlSession } from '../../../../../base/engines/sql.ts';
 import { someNames } from '../../../core/definitions.ts';
-import type { ImportPlan } from '../../../core/plan.ts';
+import { Digests, type ImportPlan } from '../../../core/plan.ts';
 import { inUserSchema, isImportName, typedRows } from './catalog-query.ts';
-import { presentParts, type Part } from './fingerprint-parts.ts';
+import { catalogColumns, presentParts, type Part } from './fingerprint-parts.ts';
 import { firstParts } from './first-fingerprint.ts';
 
 type Fingerprint = ImportPlan['fingerprint'];
@@ -28,14 +28,21 @@ const comments = `UNION ALL
   SELECT name, ${hashOf('(hash, objsubid, description)::text')}
     FROM part JOIN pg_description ON classoid = catalog AND objoid = oid WHERE catalog <> 'pg_extension'::regclass`;
 
-const presentObjects = objectsQuery(presentParts, comments);
 const firstObjects = objectsQuery(firstParts);
+
+async function completeObjects(source: SqlSession): Promise<string> {
+  const Row = Type.Object({ catalog: Type.String(), columns: Type.Array(Type.String()) });
+  const rows = await typedRows(source, Row, catalogColumns);
+  return objectsQuery(
+    presentParts(new Map(rows.map(({ catalog, columns }) => [catalog, columns]))),
+    comments,
+  );
+}
 
 const whole = `sum(hashtextextended((name || ' ' || digest) COLLATE "C", 0))::text`;
 
 const Texts = Type.Array(Type.String());
 const Digest = Type.Object({ digest: Type.String() });
-const Digests = Type.Object({ digest: Type.String(), objects: Type.Record(Type.String(), Type.String()) });
 
 /** Roles belong to the whole server. Those count that this database names, and the members of these. */
 const subjects = `
@@ -78,24 +85,20 @@ export async function readFingerprint(
 ): Promise<Fingerprint> {
   const [row] = await typedRows(source, Type.Object({ lazyColumns: Texts, roles: Texts }), subjects);
   const { lazyColumns = [], roles = [] } = row ?? {};
-  return {
-    ...(await readDigests(
-      source,
-      presentObjects,
-      [lazyColumns, roles, ignored].map((list) => JSON.stringify(list)),
-    )),
-    lazyColumns,
-    ignored: [...ignored],
-    version: 2,
-  };
+  const parameters = [lazyColumns, roles, ignored].map((list) => JSON.stringify(list));
+  // In this order, a caller that finds no change afterwards knows that both describe the same definitions.
+  const complete = await readDigests(source, await completeObjects(source), parameters);
+  const first = await readDigests(source, firstObjects, parameters);
+  return { ...first, complete, lazyColumns, ignored: [...ignored] };
 }
 
-/** What has changed since the fingerprint was read, in words. If nothing has, and the search path is empty, this is one query without locks. */
+/** What has changed since the fingerprint was read, in words. If nothing has, and the search path is empty, this takes two queries and no locks. */
 export async function changedDefinitions(
   source: SqlSession,
   fingerprint: Fingerprint,
 ): Promise<readonly string[]> {
-  const objects = fingerprint.version === undefined ? firstObjects : presentObjects;
+  const stored = fingerprint.complete ?? fingerprint;
+  const objects = stored === fingerprint ? firstObjects : await completeObjects(source);
   const parameters = parametersOf(fingerprint);
   const [now] = await typedRows(
     source,
@@ -103,8 +106,8 @@ export async function changedDefinitions(
     `SELECT ${whole} AS digest FROM (${objects}) AS object`,
     parameters,
   );
-  if (now?.digest === fingerprint.digest) return [];
-  const before = new Map(Object.entries(fingerprint.objects));
+  if (now?.digest === stored.digest) return [];
+  const before = new Map(Object.entries(stored.objects));
   const after = new Map(Object.entries((await readDigests(source, objects, parameters)).objects));
   const verb = (name: string): string => {
     if (!before.has(name)) return 'created';

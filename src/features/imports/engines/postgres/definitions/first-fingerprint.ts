@@ -12,7 +12,7 @@ import {
   type Part,
 } from './fingerprint-parts.ts';
 
-/** The parts of a fingerprint without a version. They miss some DDL, and serve only until a revision has replaced it. */
+/** What earlier builds compare. During an update their agents and managers work with the same plans. */
 export const firstParts: readonly Part[] = [
   ...commonParts,
   detail(
