@@ -1,5 +1,5 @@
 import { Parse } from 'typebox/value';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
 import type { JsonObject } from '../../../src/base/core/json.ts';
 import type { Sql } from '../../../src/control/catalog/database/sql.ts';
@@ -12,14 +12,7 @@ import {
 } from '../../../src/features/backups/missions/backup/require-images.ts';
 import { partly } from '../../support/fakes/partly.ts';
 
-vi.mock(import('../../../src/base/core/retry.ts'), async (original) => {
-  const real = await original();
-  return {
-    ...real,
-    retry: (policy, work) => real.retry({ ...policy, firstDelayMs: 1, maximumDelayMs: 1 }, work),
-  };
-});
-
+const looks = { attempts: 4, firstDelayMs: 1, maximumDelayMs: 1 };
 const storage = { name: 'nas', address: { kind: 'directory', path: '/mnt/backups' } } as const;
 
 type Work = (request: JsonObject) => string[] | null;
@@ -60,7 +53,13 @@ function site(sights: Readonly<Record<string, Sight>>, manager?: Work) {
   const note = (text: string): Promise<void> => Promise.resolve(void notes.push(text));
   const context = { services, signal: AbortSignal.timeout(20_000), note };
   const machines = Object.keys(sights).map((hostaddr) => ({ hostaddr, agentPort: 1 }));
-  return { context, stored, notes, machines, compare: () => requireSameStorage(context, storage, machines) };
+  return {
+    context,
+    stored,
+    notes,
+    machines,
+    compare: () => requireSameStorage(context, storage, machines, looks),
+  };
 }
 
 test('the error names all machines that see another directory, and no mark stays', async () => {

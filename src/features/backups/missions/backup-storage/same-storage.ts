@@ -15,7 +15,7 @@ type Storage = Pick<BackupStorage, 'name' | 'address'>;
 /** In ms; for one small object. */
 export const answerMs = 15_000;
 /** Some network file systems show a new file to other machines only after many seconds. */
-const looks = { attempts: 7, firstDelayMs: 500, maximumDelayMs: 15_000 };
+const patientLooks = { attempts: 7, firstDelayMs: 500, maximumDelayMs: 15_000 };
 
 class NotSeen extends KlusterError {}
 
@@ -40,6 +40,7 @@ export async function requireSameStorage(
   context: Context,
   storage: Storage,
   machines: readonly AgentPlace[],
+  looks = patientLooks,
 ): Promise<void> {
   const { services, signal } = context;
   let unsure = presentMachines(services, machines);
