@@ -236,7 +236,7 @@ it('a new compute node brings a proxy and a pooler, and takes them along; a prox
   await installation.done('add_comps', { cluster_id: id, comps: '1' });
   await setPassword(password, 'Changed-by-its-0wner');
   const shown = await onMetadata(installation, (session) =>
-    session.query('SELECT passwd FROM comp_nodes UNION SELECT passwd FROM proxysql_nodes'),
+    session.query('SELECT passwd FROM comp_nodes UNION SELECT passwd FROM proxysql_nodes ORDER BY 1 DESC'),
   );
   expect(shown).toEqual([{ passwd: 'kluster_xpanel' }, { passwd: null }]);
   const { proxies, comps } = await cluster();
