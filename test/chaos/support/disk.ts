@@ -35,13 +35,14 @@ const throttle = '/sys/fs/cgroup/blkio/blkio.throttle.write_iops_device';
 export class Disk {
   readonly path: string;
   readonly canFreeze: boolean;
-  readonly #mounts: readonly string[];
+  /** Where the image of the file system is; null without one. */
+  readonly #memory: string | null;
   /** Device numbers, if writes can be slowed down. */
   readonly #device: string | null;
 
-  private constructor(path: string, mounts: readonly string[], own: { device: string | null } | null) {
+  private constructor(path: string, memory: string | null, own: { device: string | null } | null) {
     this.path = path;
-    this.#mounts = mounts;
+    this.#memory = memory;
     this.canFreeze = own !== null;
     this.#device = own?.device ?? null;
   }
@@ -63,12 +64,12 @@ export class Disk {
       await truncate(image, sizeMb * 1024 * 1024);
       await run('mkfs.ext4', ['-q', '-m', '0', '-O', '^has_journal', image]);
       await run('mount', ['-o', 'loop', image, path]);
-      return new Disk(path, [path, memory], { device: await throttledDevice(path) });
+      return new Disk(path, memory, { device: await throttledDevice(path) });
     } catch {
       // There are no loop devices, or no tools for the file system.
       await unmount(memory);
       await mountMemory(path, sizeMb);
-      return new Disk(path, [path], null);
+      return new Disk(path, null, null);
     }
   }
 
@@ -107,7 +108,9 @@ export class Disk {
 
   async release(): Promise<void> {
     if (this.canSlow) await this.slow(null);
-    for (const mount of this.#mounts) await unmount(mount);
+    await unmount(this.path);
+    // A mount namespace of another test may have a copy of the disk, which keeps its image open.
+    if (this.#memory !== null) await run('umount', ['--lazy', this.#memory]);
   }
 }
 
