@@ -33,6 +33,8 @@ exists() { ip netns list | grep -q "^$1\b"; }
 case ${1-} in
   [1-4]) ;;
   remove)
+    # The kernel removes the links of a namespace only later, and the next machine needs this name at once.
+    if exists "$network"; then ip -n "$network" link delete host || true; fi
     for name in kluster-1 kluster-2 kluster-3 kluster-4 "$network"; do
       if exists "$name"; then ip netns delete "$name"; fi
     done
