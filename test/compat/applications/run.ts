@@ -131,7 +131,9 @@ export async function runApplications(names: readonly string[]): Promise<void> {
         const difference = `different\n--- PostgreSQL\n${expected.text}\n--- two compute nodes`;
         console.log(`${application.name}: ${isSame ? 'the same' : difference}\n${found.text}`);
         if (!isSame) process.exitCode = 1;
-        await reportDistributedTables(second, databaseOf(application.name));
+        // Django's parallel tests drop their databases, and leave no table.
+        if (application.name !== 'django-parallel')
+          await reportDistributedTables(second, databaseOf(application.name));
       }
     }),
   );

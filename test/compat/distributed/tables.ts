@@ -21,6 +21,5 @@ export async function reportDistributedTables(server: SqlAddress, database: stri
   console.log(
     `  ${String(count)} of ${String(all.length)} tables are distributed${others.map((name) => `, not ${name}`).join('')}`,
   );
-  // Django's parallel tests drop their databases, and leave no table.
-  if (all.length > 0 && count <= others.length) process.exitCode = 1;
+  if (count <= others.length) process.exitCode = 1;
 }
