@@ -7,6 +7,7 @@ import {
   withBranchLock,
 } from '../../../src/base/engines/mysql/replication/branch-lock.ts';
 import { readChannel } from '../../../src/base/engines/mysql/replication/channel.ts';
+import { rowsLock, takeLock } from '../../../src/base/engines/mysql/replication/follower-locks.ts';
 import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
 import { isSuperReadOnly } from '../../../src/base/engines/mysql/replication/read-only.ts';
 import { preparedBranches } from '../../../src/base/engines/mysql/replication/xa.ts';
@@ -203,6 +204,18 @@ describe('manual_switch', () => {
       withBranchLock(mysql, () => installation.done('manual_switch', asked)),
     );
     await expect(holding).rejects.toMatchObject({ connectionLost: true });
+    expect((await rbr.source()).hostaddr).not.toBe(old.hostaddr);
+    await rbr.expectWhole();
+  });
+
+  it('ends the session of a follower, which could still commit its branch on the old primary', async () => {
+    const [old, asked] = [await rbr.source(), await paras(rbr)];
+    const following = rbr.onNode(old, async (mysql) => {
+      await takeLock(mysql, rowsLock);
+      await installation.done('manual_switch', asked);
+      await mysql.query('DO 1');
+    });
+    await expect(following).rejects.toMatchObject({ connectionLost: true });
     expect((await rbr.source()).hostaddr).not.toBe(old.hostaddr);
     await rbr.expectWhole();
   });

@@ -27,7 +27,7 @@ export function closeForClients(
         await letGroupOpenPrimaries(control, false);
     } finally {
       await closeForWrites({ closing, control }, access.serviceUsers, makeClientsReadOnly);
-      await endClients(control, access.serviceUsers, signal);
+      await endClients(control, { spare: access.serviceUsers }, signal);
     }
   };
   return access.mysqlEach([primary, primary], signal, close, limits);

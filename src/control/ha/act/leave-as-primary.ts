@@ -1,19 +1,14 @@
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { colonAddress, isClosed, sameAddress, type StorageNode } from '../../../base/core/model.ts';
 import { sleep } from '../../../base/core/timing.ts';
-import { withBranchLock } from '../../../base/engines/mysql/replication/branch-lock.ts';
 import {
   groupMembers,
   leaveGroup,
   setElectionWeight,
 } from '../../../base/engines/mysql/replication/group.ts';
-import {
-  closeForWrites,
-  isSuperReadOnly,
-  makePrimary,
-} from '../../../base/engines/mysql/replication/read-only.ts';
-import { disconnectClients } from '../../../base/engines/mysql/session/clients.ts';
+import { isSuperReadOnly, makePrimary } from '../../../base/engines/mysql/replication/read-only.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
+import { closeOldPrimary } from './close-old-primary.ts';
 import { PhaseClock } from './phase-clock.ts';
 import { makeRoomForWrites } from './free-applier.ts';
 import { Rerouting } from './rerouting.ts';
@@ -43,11 +38,7 @@ export async function leaveAsPrimary(switchover: Switchover, signal: AbortSignal
       await rerouting.ready();
       await makeRoomForWrites(successor, told);
       const clock = new PhaseClock();
-      await withBranchLock(closing, () => {
-        clock.start();
-        return closeForWrites({ closing, control }, access.serviceUsers);
-      });
-      await disconnectClients(control, { spare: access.serviceUsers, onlyBusy: false });
+      await closeOldPrimary({ closing, control, serviceUsers: access.serviceUsers, clock }, signal);
       at('closed');
       clock.mark('closed');
       // The statement returns seconds after the election.

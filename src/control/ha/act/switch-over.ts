@@ -2,12 +2,12 @@ import { withDeadline } from '../../../base/core/abort.ts';
 import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { GtidSet } from '../../../base/core/gtid-set.ts';
 import { colonAddress, isInUse, sameAddress, type StorageNode } from '../../../base/core/model.ts';
-import { withBranchLock } from '../../../base/engines/mysql/replication/branch-lock.ts';
 import { readChannel } from '../../../base/engines/mysql/replication/channel.ts';
 import { disconnectClients } from '../../../base/engines/mysql/session/clients.ts';
 import { executedGtids, serverUuid, waitForGtids } from '../../../base/engines/mysql/replication/gtid.ts';
-import { closeForWrites, makePrimary } from '../../../base/engines/mysql/replication/read-only.ts';
+import { makePrimary } from '../../../base/engines/mysql/replication/read-only.ts';
 import type { SqlSession } from '../../../base/engines/sql.ts';
+import { closeOldPrimary } from './close-old-primary.ts';
 import { freeingApplier, makeRoomForWrites } from './free-applier.ts';
 import { sessionOf, type ShardContext } from './shard-context.ts';
 import { followIn, type Following } from './follow.ts';
@@ -129,14 +129,8 @@ async function handOver(
   signal: AbortSignal,
 ): Promise<boolean | undefined> {
   const { ledger, shard } = context;
-  // The manager's own sessions stay connected, so they need the lock instead of the disconnection below.
-  await withBranchLock(sessions.closing, () => {
-    clock.start();
-    return closeForWrites({ closing: sessions.closing, control: sessions.old }, context.access.serviceUsers);
-  });
-  // A closed server still accepts XA COMMIT of a prepared transaction. The old primary would then have a
-  // transaction that the target lacks.
-  await disconnectClients(sessions.old, { spare: context.access.serviceUsers, onlyBusy: false });
+  const { serviceUsers } = context.access;
+  await closeOldPrimary({ closing: sessions.closing, control: sessions.old, serviceUsers, clock }, signal);
   at('closed');
   clock.mark('closed');
   const gtids = await executedGtids(sessions.old);

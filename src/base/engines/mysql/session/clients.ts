@@ -26,16 +26,25 @@ export async function disconnectClients(session: SqlSession, choice: ClientChoic
 const rollingBackMs = 200;
 const endingPollMs = 5;
 
+interface Ending extends Pick<ClientChoice, 'spare'> {
+  /** Sessions that are ended although their users are spared. */
+  readonly further?: readonly number[];
+  /** The longest wait. */
+  readonly waitMs?: number;
+}
+
 /** Like `disconnectClients`, and waits until none of them can commit any more. KILL does not wait for that. */
 export async function endClients(
   session: SqlSession,
-  spare: readonly string[],
+  { spare, further = [], waitMs = Infinity }: Ending,
   signal: AbortSignal,
 ): Promise<void> {
-  const killed = new Set(await disconnectChosen(session, { spare, onlyBusy: false }));
+  for (const id of further) await disconnect(session, id);
+  const killed = new Set([...further, ...(await disconnectChosen(session, { spare, onlyBusy: false }))]);
   const since = performance.now();
   const mayCommit = (row: SqlRow): boolean =>
     killed.has(numberOf(row, 'Id')) &&
+    performance.now() - since < waitMs &&
     (performance.now() - since < rollingBackMs || textOrNull(row, 'Info') !== null);
   while (killed.size > 0 && (await session.query('SHOW PROCESSLIST')).some(mayCommit))
     await sleep(endingPollMs, signal);

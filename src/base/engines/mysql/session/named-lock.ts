@@ -12,9 +12,15 @@ export async function releaseLock(session: SqlSession, name: string): Promise<vo
   await session.rows('SELECT RELEASE_LOCK(?) AS value', [name]);
 }
 
-/** Disconnects the session that has the lock, if there is one. */
-export async function disconnectHolder(session: SqlSession, name: string): Promise<void> {
+/** The id of the session that has the lock, or null. */
+export async function holderOf(session: SqlSession, name: string): Promise<number | null> {
   const [row] = await session.rows('SELECT IS_USED_LOCK(?) AS id', [name]);
   const id = row === undefined ? null : textOrNull(row, 'id');
-  if (id !== null) await disconnect(session, Number(id));
+  return id === null ? null : Number(id);
+}
+
+/** Disconnects the session that has the lock, if there is one. */
+export async function disconnectHolder(session: SqlSession, name: string): Promise<void> {
+  const id = await holderOf(session, name);
+  if (id !== null) await disconnect(session, id);
 }
