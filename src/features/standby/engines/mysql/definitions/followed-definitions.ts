@@ -11,9 +11,9 @@ const concernsReaders = (change: MetadataChange): boolean =>
 /** What the follower does with the metadata log. */
 export class FollowedDefinitions {
   readonly #target: DefinitionTarget;
-  /** A former follower may have ended before its wait. */
+  /** A former follower may have ended before its wait, or before its announcement. */
   #mustWait = true;
-  #hasNews = false;
+  #hasNews = true;
 
   constructor(target: DefinitionTarget) {
     this.#target = target;
@@ -44,6 +44,8 @@ export class FollowedDefinitions {
   /** Call it before each round, and before each DDL statement of a shard. It sends nothing unless there was DDL. */
   async awaitReaders(wait: ReaderWait): Promise<void> {
     if (!this.#mustWait) return;
+    // An idle node looks for news less often than the wait allows, and would count as lost.
+    await this.announce(wait.metadata);
     await awaitReaders(this.#target, wait);
     this.#mustWait = false;
   }
