@@ -336,6 +336,21 @@ describe('nodes', () => {
     });
   });
 
+  it('count the failed tests of their backups since the last passed one, however old they are', async () => {
+    const { backups } = catalog;
+    const errors = ['damaged', '', 'damaged', 'damaged'];
+    await database.write(async (sql) => {
+      const made = errors.map((_, index) => ({ ...backupOfShop(), job: jobId(index + 1) }));
+      for (const [index, backup] of made.entries()) {
+        await backups.insert(sql, backup);
+        await backups.setTrial(sql, backup, { error: errors[index] ?? '', seconds: 1 });
+      }
+      await sql.execute('UPDATE kluster_backups SET tried_at = tried_at - INTERVAL (9 - job_id) DAY', []);
+      expect(await backups.scheduled(sql)).toMatchObject([{ failedTrials: 2 }]);
+      for (const backup of made) await backups.remove(sql, backup);
+    });
+  });
+
   it('get no number of a deleted shard that a backup still has', async () => {
     const backup = backupOfShop();
     await database.write((sql) => catalog.backups.insert(sql, backup));

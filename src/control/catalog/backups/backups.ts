@@ -91,7 +91,7 @@ export interface ScheduledCluster extends BackupSeries {
   readonly lacksShard: boolean;
   /** Test restore of the newest backup. */
   readonly trial: Backup['trial'];
-  /** How many of its backups have failed their test in the last six hours. */
+  /** How many of its backups have failed their test since one has passed it. */
   readonly failedTrials: number;
   /** When a test restore succeeded last, also of an older backup; null if none did. */
   readonly verifiedAt: Date | null;
@@ -193,7 +193,7 @@ export class Backups {
                 WHERE good.cluster_id = newest.cluster_id AND JSON_VALUE(good.trial, '$.error') = '') AS verified_at,
               (SELECT COUNT(*) FROM kluster_backups AS bad
                 WHERE bad.cluster_id = newest.cluster_id AND JSON_VALUE(bad.trial, '$.error') <> ''
-                  AND bad.tried_at > UTC_TIMESTAMP() - INTERVAL 6 HOUR) AS failed_trials,
+                  AND (verified_at IS NULL OR bad.tried_at > verified_at)) AS failed_trials,
               (SELECT MIN(coldbackup_period) FROM shards WHERE db_cluster_id = newest.cluster_id) AS period,
               attempt.attempted_at,
               EXISTS (SELECT 1 FROM shards WHERE shards.db_cluster_id = newest.cluster_id
