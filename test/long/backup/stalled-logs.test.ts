@@ -1,4 +1,4 @@
-import { readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
@@ -134,4 +134,13 @@ test('the encryption can be changed while a former storage is broken', async () 
   );
   expect(status).toBe('done');
   expect(notes.join()).toContain('the backups in former keep their former key');
+});
+
+test('a change of the encryption writes nothing into the empty mount point of a former storage', async () => {
+  await rename(vaults.former, `${vaults.former}.unmounted`);
+  await mkdir(vaults.former, { mode: 0o700 });
+  const paras = { cluster_id: String(source), enable_backup_encrypt: '0' };
+  const { notes } = await installation.done('update_backup_encrypt', paras);
+  expect(notes.join()).toContain('the backups in former keep their former key: none of them is there');
+  expect(await readdir(vaults.former)).toEqual([]);
 });

@@ -44,8 +44,11 @@ async function createStorage(name: string): Promise<{ name: string; stype: strin
   return storage;
 }
 
-/** With the tables `days` and `once`. */
-async function createCluster(storage: string, computer: string): Promise<{ cluster_id: string }> {
+async function createCluster(
+  storage: string,
+  computer: string,
+  tables = ['days', 'once'],
+): Promise<{ cluster_id: string }> {
   const job = await done('create_cluster', {
     ha_mode: 'no_rep',
     shards: '1',
@@ -56,13 +59,18 @@ async function createCluster(storage: string, computer: string): Promise<{ clust
     storage_iplists: [storage],
     computer_iplists: [computer],
   });
-  const id = Number(job.attachment?.['cluster_id']);
-  const [comp = expect.fail('there is no compute node')] = (await probe.cluster(id)).comps;
-  for (const table of ['days', 'once'])
+  const cluster = { cluster_id: String(Number(job.attachment?.['cluster_id'])) };
+  await createTables(cluster, tables);
+  return cluster;
+}
+
+async function createTables(cluster: { cluster_id: string }, tables: readonly string[]): Promise<void> {
+  const [comp = expect.fail('there is no compute node')] = (await probe.cluster(Number(cluster.cluster_id)))
+    .comps;
+  for (const table of tables)
     await probe.onCompute(comp, (session) =>
       session.query(`CREATE TABLE public.${table} AS SELECT 42 AS id`),
     );
-  return { cluster_id: String(id) };
 }
 
 async function restartSecond(command: readonly string[]): Promise<void> {
@@ -81,7 +89,7 @@ async function separate(path: string): Promise<void> {
 const days = 'postgres.public.days';
 const once = 'postgres.public.once';
 
-describe('a directory that is not shared', { timeout: 300_000 }, () => {
+describe('a directory that is not shared', { timeout: 480_000 }, () => {
   const differs = /: 127\.0\.218\.12 and the manager on 127\.0\.218\.1 do not see the same .*Mount/;
 
   test('is refused as a new storage and as a new address', async () => {
@@ -113,6 +121,21 @@ describe('a directory that is not shared', { timeout: 300_000 }, () => {
     await restartSecond([]);
     await done('manual_backup_cluster', { ...far, storage });
     await done('verify_backup', far);
+  });
+
+  test('refuses a restore whose logs the other machine has stored on its own disk', async () => {
+    const { name: storage, path } = await createStorage('left');
+    const source = await createCluster(second, first);
+    const target = await createCluster(first, first, []);
+    await done('manual_backup_cluster', { ...source, storage });
+    await separate(path);
+    const [comp = expect.fail('there is no compute node')] = (await probe.cluster(Number(source.cluster_id)))
+      .comps;
+    await probe.onCompute(comp, (session) => session.query('INSERT INTO public.days VALUES (43)'));
+    const paras = { src_cluster_id: source.cluster_id, dst_cluster_id: target.cluster_id };
+    expect(await failure('cluster_restore', { ...paras, restore_time: new Date().toISOString() })).toMatch(
+      /later transactions are not.*share the storage/,
+    );
   });
 });
 

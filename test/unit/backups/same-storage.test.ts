@@ -126,8 +126,22 @@ test('a manager of an earlier version does not prevent backups', async () => {
 
 test('a backup is not recorded if the manager does not find one of its images', async () => {
   const images = ['shard_1', 'shard_2'].map((name) => ({ name, folder: name, image: `of-${name}` }));
-  await expect(requireImages(site({}, () => ['of-shard_2']).context, 'nas', images)).rejects.toThrow(
+  await expect(requireImages(site({}, () => ['of-shard_2']).context, 'nas', images, looks)).rejects.toThrow(
     'the machines of shard_2 have stored',
   );
   await requireImages(site({}, () => []).context, 'nas', images);
+});
+
+test('an image that the manager sees late is recorded', async () => {
+  const answers = [['late'], ['late'], []];
+  const { context } = site({}, () => answers.shift() ?? null);
+  await requireImages(context, 'nas', [{ name: 'shard_1', folder: 'shard_1', image: 'late' }], looks);
+  expect(answers).toEqual([]);
+});
+
+test('a manager that is starting does not count as one of an earlier version', async () => {
+  const { compare } = site({ other: () => false }, () => {
+    throw new KlusterError('manager_refused', 'this manager is still starting');
+  });
+  await expect(compare()).rejects.toThrow('still starting');
 });

@@ -121,6 +121,6 @@ export function requireStored(
   if (missing.isEmpty || reaches >= until) return;
   throw new KlusterError(
     'restore_time_unreachable',
-    `the binary logs in ${folder} are stored until ${restoreTimeText(reaches)}, and ${String(missing.size)} later transactions are not: choose a time that is not later, or see in kluster doctor why they cannot be stored`,
+    `the binary logs in ${folder} are stored until ${restoreTimeText(reaches)}, and ${String(missing.size)} later transactions are not: choose a time that is not later, or see in kluster doctor why they cannot be stored, and check that all machines share the storage`,
   );
 }

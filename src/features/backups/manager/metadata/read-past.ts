@@ -42,16 +42,16 @@ async function replayAhead(
   }: RestoredLogs & { readonly until: number; readonly cluster: { readonly name: string } },
   signal: AbortSignal,
 ): Promise<void> {
-  try {
-    const statements = new LoggedWork(undefined, []);
-    await readAround({ ...logs, from: until }, { until, withPlace: server.withPlace }, statements, signal);
-    const table = quoteIdentifier(commitLogTable(cluster.name));
-    const drop = statements.work.find(({ text }) => text.startsWith('DROP TABLE') && text.includes(table));
-    await server.replayUntil(drop === undefined ? until + clockDifferenceUs : drop.at - 1);
-  } catch (error) {
+  const passOver = (error: unknown): void => {
     signal.throwIfAborted();
     if (!(error instanceof KlusterError)) throw error;
-  }
+  };
+  const statements = new LoggedWork(undefined, []);
+  const wish = { until, withPlace: server.withPlace };
+  await readAround({ ...logs, from: until }, wish, statements, signal).catch(passOver);
+  const table = quoteIdentifier(commitLogTable(cluster.name));
+  const drop = statements.work.find(({ text }) => text.startsWith('DROP TABLE') && text.includes(table));
+  await server.replayUntil(drop === undefined ? until + clockDifferenceUs : drop.at - 1).catch(passOver);
 }
 
 /**

@@ -2,11 +2,11 @@ import Type from 'typebox';
 import { Parse } from 'typebox/value';
 import { runOnce } from '../../../../base/client/agent-operation.ts';
 import { tableCopiesFolder } from '../../../../base/core/backups/folders.ts';
-import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import type { VaultAddress } from '../../../../base/vault/address.ts';
 import type { StoredCopies } from '../../../../control/catalog/backups/table-backups.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import { tableCopiesLock, tableCopyId } from '../../core/table-copy-names.ts';
+import { isUnknownOperation } from './same-storage.ts';
 
 /** Tables of existing clusters. Their copies stay in this storage also when the backups of the cluster go elsewhere. */
 export const copiesIn = (
@@ -47,8 +47,7 @@ export async function missingCopies<
   const request = { sealedAddress, folders: copies.flatMap(foldersOf) };
   const order = { name: 'find-copies', kind: 'find-copies', request };
   const answer = await runOnce(operations, order, signal).catch((error: unknown) => {
-    // The manager with the metadata server may still have an earlier version, which cannot look.
-    if (error instanceof KlusterError && error.kind === 'manager_refused') return null;
+    if (isUnknownOperation(error)) return null;
     throw error;
   });
   if (answer === null) return [];

@@ -1,5 +1,6 @@
 import Type from 'typebox';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import type { StoredCopies } from '../../../../control/catalog/backups/table-backups.ts';
 import { defineMission } from '../../../../control/jobs/mission.ts';
 import { pointOfNoReturn, serial, type Step } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
@@ -36,7 +37,8 @@ export const deleteBackupStorage = defineMission<Services>()({
     return {};
   },
 
-  plan: ({ name }) => serial('delete_backup_storage', `forget ${name}`, [pointOfNoReturn, removeStep(name)]),
+  plan: (paras) =>
+    serial('delete_backup_storage', `forget ${paras.name}`, [pointOfNoReturn, removeStep(paras)]),
 
   attachment: () => ({}),
 });
@@ -49,21 +51,31 @@ async function requireUnused(services: Services, paras: DeleteParas): Promise<vo
   const clusters = await database.read((sql) => backups.clustersIn(sql, name));
   if (clusters.length > 0)
     throw new KlusterError('backup_storage_in_use', `${name} has backups of ${clusters.join(', ')}`);
-  const copies = await copiesIn(services, name);
-  if (copies.length > 0 && paras.forget_table_copies !== true)
+  requireForgettable(await copiesIn(services, name), paras);
+}
+
+function requireForgettable(
+  copies: readonly StoredCopies[],
+  { name, forget_table_copies: forgets }: DeleteParas,
+): void {
+  if (copies.length > 0 && forgets !== true)
     throw new KlusterError(
       'backup_storage_in_use',
       `${name} has copies of tables: ${copiesText(copies)}. Save those that you need with fetch-table, and repeat the request with forget_table_copies`,
     );
 }
 
-function removeStep(name: string): Step<Services> {
+function removeStep(paras: DeleteParas): Step<Services> {
+  const { name } = paras;
   return catalogStep({
     key: 'remove',
     title: `remove ${name} from the catalog`,
     deadlineMs: 20_000,
     async write({ backupStorages, tableBackups }, sql) {
-      for (const copies of await tableBackups.inStorage(sql, name)) await tableBackups.forget(sql, copies);
+      const all = await tableBackups.inStorage(sql, name);
+      // No lock keeps the first copy of a cluster away.
+      requireForgettable(all, paras);
+      for (const copies of all) await tableBackups.forget(sql, copies);
       await backupStorages.remove(sql, name);
     },
   });

@@ -16,8 +16,24 @@ type Storage = Pick<BackupStorage, 'name' | 'address'>;
 export const answerMs = 15_000;
 /** Some network file systems show a new file to other machines only after many seconds. */
 const patientLooks = { attempts: 7, firstDelayMs: 500, maximumDelayMs: 15_000 };
+/** For a name that cannot be changed between the looks, so they outlast the minute for which NFS remembers that it was missing. */
+export const looksForStored = { ...patientLooks, attempts: 10 };
 
-class NotSeen extends KlusterError {}
+/** A machine does not find what another one has stored. */
+export class NotSeen extends KlusterError {}
+
+/** Repeats `look` while it throws `NotSeen`. */
+export const untilSeen = (
+  signal: AbortSignal,
+  look: () => Promise<void>,
+  looks = looksForStored,
+): Promise<void> => retry({ ...looks, signal, when: (error) => error instanceof NotSeen }, look);
+
+/** The manager with the metadata server may still have an earlier version. Only its words tell this from other refusals. */
+export const isUnknownOperation = (error: unknown): boolean =>
+  error instanceof KlusterError &&
+  error.kind === 'manager_refused' &&
+  error.message.includes('does not know the operation');
 
 export const sharingAdvice =
   'Mount the same file system there on the machines of all nodes and managers, or use a storage that all of them reach, such as S3';
@@ -47,7 +63,7 @@ export async function requireSameStorage(
   if (unsure.length === 0) return;
   const marks: ImageName[] = [];
   try {
-    await retry({ ...looks, signal, when: (error) => error instanceof NotSeen }, async () => {
+    const look = async (): Promise<void> => {
       // NFS remembers for up to a minute that a name was missing. So each look also gets a path that is new from its first part on.
       const id = randomUUID();
       const mark = { folder: `probe-${id}`, image: id };
@@ -61,7 +77,8 @@ export async function requireSameStorage(
         'vault_refused',
         `${names} and the manager on ${services.metadata.hostaddr} do not see the same files in the backup storage ${storage.name}, so backups there could not be restored. ${sharingAdvice}`,
       );
-    });
+    };
+    await untilSeen(signal, look, looks);
   } finally {
     await removeMarks(services, storage, marks);
   }
@@ -77,7 +94,7 @@ async function putMark(context: Context, storage: Storage, mark: ImageName): Pro
     signal.throwIfAborted();
     const { kind, message } = toKlusterError(error);
     const reason = `the manager on ${services.metadata.hostaddr}: ${message}`;
-    if (kind !== 'manager_refused') throw new KlusterError(kind, reason, { cause: error });
+    if (!isUnknownOperation(error)) throw new KlusterError(kind, reason, { cause: error });
     await context.note(`it was not tested whether all machines share ${storage.name}: ${reason}`);
     return false;
   }

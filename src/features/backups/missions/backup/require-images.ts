@@ -1,28 +1,38 @@
 import { withDeadline } from '../../../../base/core/abort.ts';
-import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import type { AgentPlace } from '../../../../base/core/model.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { missingAt, missingImages, type ImageName } from '../backup-storage/missing-images.ts';
-import { answerMs, presentMachines, sharingAdvice } from '../backup-storage/same-storage.ts';
+import {
+  answerMs,
+  NotSeen,
+  looksForStored,
+  presentMachines,
+  sharingAdvice,
+  untilSeen,
+} from '../backup-storage/same-storage.ts';
 import { requirePlace } from './place.ts';
 
 /**
  * The manager must find new images, because machines join and mounts go after a storage was tested.
- * @throws KlusterError backups_not_found, which steps retry, because a network file system may show files late
+ * @throws KlusterError backups_not_found
  */
 export async function requireImages(
   { services, signal }: Pick<Context, 'services' | 'signal'>,
   storage: string,
   images: readonly (ImageName & { readonly name: string })[],
+  looks = looksForStored,
 ): Promise<void> {
   const { address } = await requirePlace(services, storage, signal);
-  const missing = await missingImages(services, address, [{ images }], signal);
-  if (missing.size === 0) return;
-  const names = images.filter(({ image }) => missing.has(image)).map(({ name }) => name);
-  throw new KlusterError(
-    'backups_not_found',
-    `the manager on ${services.metadata.hostaddr} does not find the images that the machines of ${names.join(', ')} have stored in the backup storage ${storage}. ${sharingAdvice}`,
-  );
+  const look = async (): Promise<void> => {
+    const missing = await missingImages(services, address, [{ images }], signal);
+    if (missing.size === 0) return;
+    const names = images.filter(({ image }) => missing.has(image)).map(({ name }) => name);
+    throw new NotSeen(
+      'backups_not_found',
+      `the manager on ${services.metadata.hostaddr} does not find the images that the machines of ${names.join(', ')} have stored in the backup storage ${storage}. ${sharingAdvice}`,
+    );
+  };
+  await untilSeen(signal, look, looks);
 }
 
 /**

@@ -31,7 +31,8 @@ export const storeRetry: RetryPolicy = {
   firstDelayMs: 2000,
   maximumDelayMs: 120_000,
   isPassing: (error) =>
-    !(error instanceof KlusterError) || !['no_room_for_copy', 'vault_refused'].includes(error.kind),
+    !(error instanceof KlusterError) ||
+    !['no_room_for_copy', 'vault_refused', 'backups_not_found'].includes(error.kind),
 };
 
 type Context = StepContext<Services>;

@@ -1,16 +1,19 @@
 import Type from 'typebox';
 import { newBackupKey } from '../../../../control/catalog/backups/backup-keys.ts';
+import type { Backup } from '../../../../control/catalog/backups/backups.ts';
 import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { groupBy } from '../../../../base/core/group-by.ts';
 import { clusterId } from '../../../../base/core/ids.ts';
 import { flag, identifier } from '../../../../base/core/parameters/fields.ts';
 import { backupLock } from '../../../../base/core/backups/lock.ts';
 import { defineMission } from '../../../../control/jobs/mission.ts';
-import { pointOfNoReturn, serial, type Step } from '../../../../control/jobs/plan.ts';
+import { pointOfNoReturn, serial, type Step, type StepContext } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import { backupEncryptKey, noteAboutKey } from '../../../../control/missions/clusters/backup-key.ts';
 import { requireCluster } from '../../../../control/missions/shard-parameters.ts';
+import { missingImages } from '../backup-storage/missing-images.ts';
 import { describeBackups } from './describe.ts';
+import { requirePlace } from './place.ts';
 import { storeRetry } from './store-steps.ts';
 
 const updateEncryptionParas = Type.Object({
@@ -80,6 +83,17 @@ function setStep(paras: UpdateEncryptionParas): Step<Services> {
 const isOfStorage = (error: unknown): boolean =>
   error instanceof KlusterError && (error.kind === 'vault_unreachable' || error.kind === 'vault_refused');
 
+/** An empty mount point would take the new key, and the real storage would keep the former one. */
+async function hasNone(
+  { services, signal }: StepContext<Services>,
+  storage: string,
+  stored: readonly Backup[],
+): Promise<boolean> {
+  const { address } = await requirePlace(services, storage, signal);
+  const missing = await missingImages(services, address, stored, signal);
+  return stored.every(({ images }) => images.every(({ image }) => missing.has(image)));
+}
+
 /** From now on the backup storages can be read only with the new key. */
 function tellStep({ cluster_id: id }: UpdateEncryptionParas): Step<Services> {
   return {
@@ -92,14 +106,17 @@ function tellStep({ cluster_id: id }: UpdateEncryptionParas): Step<Services> {
       const { database, backups } = context.services.catalog;
       const known = await database.read((sql) => backups.list(sql, id), context.signal);
       for (const [storage, stored] of groupBy(known, (backup) => backup.storage)) {
+        const passOver = (why: string): Promise<void> =>
+          context.note(
+            `the backups in ${storage} keep their former key: ${why}. Repeat this job when the storage works`,
+          );
         try {
-          await describeBackups(context, stored);
+          if (await hasNone(context, storage, stored)) await passOver('none of them is there');
+          else await describeBackups(context, stored);
         } catch (error) {
           // A former storage may be lost for good, which must not keep the others from getting the key.
           if (storage === known[0]?.storage || !isOfStorage(error)) throw error;
-          await context.note(
-            `the backups in ${storage} keep their former key: ${errorText(error)}. Repeat this job when the storage works`,
-          );
+          await passOver(errorText(error));
         }
       }
       return null;

@@ -10,7 +10,7 @@ import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
 import type { RetryPolicy, Step } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import { missingCopies } from '../backup-storage/copies-there.ts';
-import { sharingAdvice } from '../backup-storage/same-storage.ts';
+import { NotSeen, sharingAdvice, untilSeen } from '../backup-storage/same-storage.ts';
 import { requirePlace, sealedPlace } from '../backup/place.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { readClusterAccounts } from '../../../../control/missions/nodes/accounts.ts';
@@ -56,7 +56,8 @@ export function storeTablesStep(
         return { host, error: null };
       } catch (error) {
         context.signal.throwIfAborted();
-        const isFinal = error instanceof KlusterError && error.kind === 'tables_not_found';
+        const isFinal =
+          error instanceof NotSeen || (error instanceof KlusterError && error.kind === 'tables_not_found');
         if (!isFinal && context.attempt < retry.attempts) throw error;
         return { host, error: errorText(error) };
       }
@@ -116,11 +117,13 @@ async function store(context: Context, { prepared, entry, comp }: Storing): Prom
   await runOperation(host, operation, signal);
   const { address } = await requirePlace(services, storage, signal);
   const copy = { clusterName, tables: entry.tables, job: jobId, state: 'done' } as const;
-  if ((await missingCopies(services, address, [copy], signal)).length > 0)
-    throw new KlusterError(
+  await untilSeen(signal, async () => {
+    if ((await missingCopies(services, address, [copy], signal)).length === 0) return;
+    throw new NotSeen(
       'backups_not_found',
       `the manager on ${services.metadata.hostaddr} does not find the copy that ${comp.hostaddr} has stored in the backup storage ${storage}. ${sharingAdvice}`,
     );
+  });
 }
 
 async function tablesThere(

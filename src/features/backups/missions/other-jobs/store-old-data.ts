@@ -1,6 +1,6 @@
 import { runOnce, runOperation } from '../../../../base/client/agent-operation.ts';
 import type { OldDataOrder } from '../../../../control/missions/rebuild-node/old-data-place.ts';
-import { oldDataFolder, oldDataName } from '../../core/old-data.ts';
+import { oldDataFolder, oldDataImage, oldDataName } from '../../core/old-data.ts';
 import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
 import { clusterId, instanceId } from '../../../../base/core/ids.ts';
 import { colonAddress } from '../../../../base/core/model.ts';
@@ -8,6 +8,7 @@ import type { Step, StepContext } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import { requireSameStorage } from '../backup-storage/same-storage.ts';
 import { requirePlace, sealedPlace } from '../backup/place.ts';
+import { requireImages } from '../backup/require-images.ts';
 import { storeRetry } from '../backup/store-steps.ts';
 import type { RebuildingNode } from '../../../../control/missions/rebuild-node/prepared.ts';
 import { stalledMs } from '../../../../base/core/progress.ts';
@@ -26,18 +27,23 @@ export function backupOldData(order: OldDataOrder): Step<Services> {
     retry: storeRetry,
     async run(context) {
       const { services, signal } = context;
-      // The job deletes the node's data next.
+      // Before the node is stopped for nothing.
       await requireSameStorage(context, await requirePlace(services, backup.storage, signal), [node]);
       const old = oldDataOf(context, order);
       const host = services.agents.of(node);
+      const folder = oldDataFolder(services.installationSecret, old);
       const place = await sealedPlace(context, host, {
         storage: backup.storage,
-        folder: oldDataFolder(services.installationSecret, old),
+        folder,
         keyOf: backup.isEncrypted ? clusterId(order.clusterId) : null,
       });
       const request = { instanceId: node.instanceId, place };
       const operation = { key: keyOf(context, node), kind: 'store-old-data', request };
       await runOperation(host, { ...operation, onProgress: context.work }, signal);
+      // The job deletes the node's data next.
+      await requireImages(context, backup.storage, [
+        { folder, image: oldDataImage, name: colonAddress(node) },
+      ]);
       const name = oldDataName(old);
       await context.note(`the old data of ${colonAddress(node)} are in ${backup.storage} as ${name}`);
       return { storage: backup.storage, name };

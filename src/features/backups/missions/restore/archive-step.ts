@@ -27,18 +27,19 @@ const archiveMs = 120_000;
 const absenceMs = 30_000;
 const absencePollMs = 500;
 
-/** A server that answers, but whose logs could not be stored in time. */
-const Behind = Type.Object({
+/** A server that has answered. */
+const Answered = Type.Object({
   folder: Type.String(),
   /** All transactions that the server had committed. */
   executed: Type.String(),
 });
-type Behind = Type.Static<typeof Behind>;
+type Answered = Type.Static<typeof Answered>;
 
 /** Output of the step; null if an earlier version has run it. */
 export const Awaited = Type.Union([
   Type.Object({
-    behind: Type.Array(Behind),
+    /** Earlier versions list only the servers whose logs could not be stored in time. */
+    behind: Type.Array(Answered),
     /** The folders that have everything that their shards had committed. Absent in jobs of earlier versions. */
     complete: Type.Optional(Type.Array(Type.String())),
     /** The latest time that can be restored, in µs since 1970; absent if it is unknown. */
@@ -86,7 +87,7 @@ export function awaitArchive(prepared: RestorePrepared): Step<Services> {
       // delete_shard waits until the logs are stored.
       const deleted = existing.length > 0 ? images.filter((image) => !existing.includes(image)) : [];
       return {
-        behind: outcomes.flatMap(({ behind }) => behind ?? []),
+        behind: outcomes.flatMap(({ answered }) => answered ?? []),
         complete: [...outcomes.filter(({ isComplete }) => isComplete), ...deleted].map(
           ({ folder }) => folder,
         ),
@@ -123,7 +124,7 @@ async function awaitStored(
 }
 
 interface Outcome extends StoredLogs {
-  readonly behind: Behind | null;
+  readonly answered: Answered | null;
   readonly isComplete: boolean;
 }
 
@@ -140,12 +141,13 @@ async function awaitOne(context: Context, archive: Archive, until: number): Prom
   try {
     executed = await executedSoon(context, archive, until);
     await awaitStored(context, archive, executed, (now) => (archived = now));
-    return { folder, until: askedAt, behind: null, isComplete: true };
+    // The later step checks these too, because the agent may have stored them where the manager does not see them.
+    return { folder, until: askedAt, answered: { folder, executed: executed.toString() }, isComplete: true };
   } catch (error) {
     signal.throwIfAborted();
     await context.note(`the last transactions of ${folder} may be missing: ${errorText(error)}`);
-    const behind = executed === null ? null : { folder, executed: executed.toString() };
-    return { folder, until: archived.until, behind, isComplete: false };
+    const answered = executed === null ? null : { folder, executed: executed.toString() };
+    return { folder, until: archived.until, answered, isComplete: false };
   }
 }
 

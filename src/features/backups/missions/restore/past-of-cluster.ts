@@ -8,7 +8,7 @@ const StoredImage = Type.Object({ place: BackupPlace, image: Type.String() });
 /** The image of a shard or of the metadata, and what shows whether the logs after it are complete. */
 export const RestoredLogs = Type.Object({
   ...StoredImage.properties,
-  /** All transactions that the server has committed; only if its logs could not be stored in time. */
+  /** All transactions that the server has committed; absent if it has not answered. */
   executed: Type.Optional(Type.String()),
   /** Its first image after the restored time; only if the server has not confirmed that its logs are stored. */
   next: Type.Optional(StoredImage),
