@@ -122,8 +122,8 @@ extern int kluster_columns(KlusterResult *result);
 
 /*
  * Reads the next row; false at the end. A NULL is a NULL pointer. Other values end with a zero byte after
- * `lengths[i]` bytes. The row is valid until the next call with this result or the next statement on its
- * connection.
+ * `lengths[i]` bytes. The arrays are valid until the next call with this result. Another statement on its connection
+ * moves the bytes, so take a pointer from `values` again afterwards.
  */
 extern bool kluster_fetch(KlusterResult *result, char ***values, unsigned long **lengths);
 

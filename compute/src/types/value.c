@@ -866,6 +866,9 @@ kluster_read_value(KlusterCodec *codec, char *text, unsigned long length)
 {
 	const char *at = text;
 
+	/* The check of a domain can run a query, which overwrites the buffer of the connection. */
+	if (OidIsValid(codec->checked_as))
+		text = memcpy(palloc(length + 1), text, length + 1);
 	if (codec->infinity != NULL &&
 		strncmp(text + (text[0] == '-'), codec->infinity, strlen(codec->infinity)) == 0)
 		return read_text(codec, text[0] == '-' ? "-Infinity" : "Infinity");

@@ -49,6 +49,11 @@ struct KlusterResult
 
 	KlusterResumption resumption; /* only on a connection for replicas */
 
+	/* What its reader holds of the last received row. The bytes are in the connection's buffer until keep_last_row(). */
+	char **last_values;
+	unsigned long *last_lengths;
+	bool has_last_row;
+
 	/* Rows that are stored locally. */
 	Tuplestorestate *store;
 	TupleTableSlot *slot;
@@ -371,6 +376,39 @@ fetch(KlusterResult *result, bool wait, char ***values, unsigned long **lengths)
 	return fetched;
 }
 
+/* Gives the reader arrays that outlive the reply, because a user's function that it calls for the row may need the connection. */
+static KlusterFetch
+deliver(KlusterResult *result, bool wait, char ***values, unsigned long **lengths)
+{
+	KlusterFetch fetched;
+
+	result->busy = true;
+	result->has_last_row = false;
+	fetched = fetch(result, wait, values, lengths);
+	result->busy = false;
+	if (fetched != KLUSTER_ROW || result->store != NULL)
+		return fetched;
+	if (result->last_values == NULL)
+	{
+		result->last_values = MemoryContextAlloc(result->context, sizeof(char *) * result->columns);
+		result->last_lengths = MemoryContextAlloc(result->context, sizeof(unsigned long) * result->columns);
+	}
+	*values = memcpy(result->last_values, *values, sizeof(char *) * result->columns);
+	*lengths = memcpy(result->last_lengths, *lengths, sizeof(unsigned long) * result->columns);
+	result->has_last_row = true;
+	return KLUSTER_ROW;
+}
+
+static void
+keep_last_row(KlusterResult *result)
+{
+	for (int i = 0; result->has_last_row && i < result->columns; i++)
+		if (result->last_values[i] != NULL)
+			result->last_values[i] = memcpy(MemoryContextAlloc(result->context, result->last_lengths[i] + 1),
+											result->last_values[i], result->last_lengths[i] + 1);
+	result->has_last_row = false;
+}
+
 void
 kluster_read_as_series(KlusterResult *result)
 {
@@ -460,26 +498,16 @@ kluster_columns(KlusterResult *result)
 bool
 kluster_fetch(KlusterResult *result, char ***values, unsigned long **lengths)
 {
-	KlusterFetch fetched;
-
 	if (result->whole != NULL)
 		return fetch_share(result, values, lengths);
-	result->busy = true;
-	fetched = fetch(result, true, values, lengths);
-	result->busy = false;
-	return fetched == KLUSTER_ROW;
+	return deliver(result, true, values, lengths) == KLUSTER_ROW;
 }
 
 KlusterFetch
 kluster_try_fetch(KlusterResult *result, char ***values, unsigned long **lengths)
 {
-	KlusterFetch fetched;
-
 	KLUSTER_ASSERT(result->whole == NULL);
-	result->busy = true;
-	fetched = fetch(result, false, values, lengths);
-	result->busy = false;
-	return fetched;
+	return deliver(result, false, values, lengths);
 }
 
 bool
@@ -632,6 +660,7 @@ kluster_store_aside(KlusterResult *result)
 	MemoryContext scratch = AllocSetContextCreate(result->context, "kluster row", ALLOCSET_DEFAULT_SIZES);
 	Tuplestorestate *store;
 
+	keep_last_row(result);
 	result->busy = true;
 	start_reading(result, true);
 	store = make_store(result);
