@@ -49,3 +49,10 @@ alter table c add foreign key (p) references p on delete cascade not valid
 begin; insert into p values (9); delete from p where id = 9; alter table c add n int
 rollback
 select * from c
+
+-- case: deferred-duplicate-is-gone-before-a-rename-ordinary
+create table t (id int primary key, code int unique deferrable initially deferred); insert into t values (1, 1), (2, 2)
+begin; update t set code = 2 where id = 1; update t set code = 1 where id = 2; alter table t rename code to c2
+commit
+begin; update t set id = id + 10; alter table t rename to u
+commit

@@ -140,3 +140,11 @@ rollback to s; insert into tag values (6, 'three') on conflict (name) do update 
 rollback to s; insert into tag values (8, 'two') on conflict (name) do update set id = 9 returning *
 commit
 select * from tag order by id
+
+-- case: renames-follow-a-deferred-duplicate-that-is-gone
+create table t (id int primary key, code int unique deferrable initially deferred); insert into t values (1, 1), (2, 2); create schema other
+K: alter table t set (distribute_by = id, partitions = 2)
+begin; insert into t values (3, 1); delete from t where id = 1; alter table t rename column code to c2; commit
+begin; insert into t values (1, 1); delete from t where id = 3; alter table t rename to u; commit
+begin; insert into u values (3, 1); delete from u where id = 1; alter table u set schema other; commit
+B: table other.u

@@ -366,7 +366,7 @@ raise_violation(const Portion *portion, int number)
 	ereport(ERROR, (errcode(ERRCODE_EXCLUSION_VIOLATION),
 					errmsg("conflicting key value violates exclusion constraint \"%s\"",
 						   RelationGetRelationName(index)),
-					key == NULL ? 0
+					key == NULL ? errdetail("Key conflicts with existing key.")
 								: errdetail("Key %s conflicts with existing key %s.", key,
 											BuildIndexValueDescription(index, other.values, other.nulls)),
 					errtableconstraint(relation, RelationGetRelationName(index))));
@@ -426,6 +426,17 @@ finds(const KlusterKeyCheck *check)
 	return is_violated(check, "", false) || is_violated(check, " FOR SHARE", false);
 }
 
+static bool
+searches(const KlusterKeyCheck *check, Oid relid)
+{
+	ListCell *cell;
+
+	foreach(cell, ((const KlusterConflictCheck *) check)->searched_places)
+		if (IndexGetRelation(((const Place *) lfirst(cell))->index, true) == relid)
+			return true;
+	return false;
+}
+
 TupleDesc
 kluster_index_row_type(Relation table, Relation index)
 {
@@ -468,7 +479,8 @@ kluster_begin_conflict_check(Oid relid, Oid index_oid)
 	check->check = (KlusterKeyCheck){.constraint = get_index_constraint(index_oid),
 									 .changed = relid,
 									 .run = run,
-									 .finds = finds};
+									 .finds = finds,
+									 .searches = searches};
 	check->relid = relid;
 	check->estate = CreateExecutorState();
 	check->own = place_of(check, index_oid, false);
@@ -655,6 +667,9 @@ kluster_copy_conflict_check(const KlusterConflictCheck *check)
 		copy->rows = lappend(copy->rows, heap_copytuple(lfirst(cell)));
 	for_each_from(cell, check->searched_places, 1)
 		kluster_search_also(copy, ((const Place *) lfirst(cell))->index);
+	/* Now, because the check may run when a later statement has changed the names in the catalogs, but not yet on the shard. */
+	foreach(cell, copy->searched_places)
+		(void) search_of(copy, lfirst(cell));
 	return &copy->check;
 }
 

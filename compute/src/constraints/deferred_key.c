@@ -243,13 +243,14 @@ kluster_has_pending_check(Oid constraint)
 	return false;
 }
 
-/* Is the table, or a partitioned one above it, at one end of the constraint? InvalidOid stands for all tables. */
+/* Is the table searched, or is it or a partitioned one above it at one end of the constraint? InvalidOid stands for all tables. */
 static bool
 concerns(const Pending *entry, Oid relid)
 {
 	HeapTuple tuple = SearchSysCache1(CONSTROID, ObjectIdGetDatum(entry->check->constraint));
 	List *tables = lcons_oid(relid, get_rel_relispartition(relid) ? get_partition_ancestors(relid) : NIL);
-	bool found = !OidIsValid(relid);
+	bool found =
+		!OidIsValid(relid) || (entry->check->searches != NULL && entry->check->searches(entry->check, relid));
 
 	if (!HeapTupleIsValid(tuple))
 		return found;

@@ -21,6 +21,9 @@ typedef struct KlusterKeyCheck
 	/* Is it violated now? NULL for triggers. */
 	bool (*finds)(const struct KlusterKeyCheck *check);
 
+	/* Only for unique and exclusion constraints: does it search this table, which may be another partition? */
+	bool (*searches)(const struct KlusterKeyCheck *check, Oid relid);
+
 	/* Only for foreign keys: speeds up the first of these checks, which come next. Returns their number. */
 	int (*prepare)(const List *checks);
 } KlusterKeyCheck;
