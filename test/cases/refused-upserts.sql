@@ -179,3 +179,11 @@ B: table t
 create table t (id int primary key, code int unique, live bool); create unique index on t (code) where live; insert into t values (3, 3, true)
 insert into t values (3, 1, true), (20, 1, false) on conflict (code) where live do nothing
 table t
+
+-- case: skipped-row-equal-on-the-shard-float-ordinary
+create table t (id int primary key, code float8 unique); insert into t values (3, 3)
+insert into t values (3, '-0'), (20, '0') on conflict (code) do nothing
+table t
+delete from t where id = 20
+insert into t values (3, 'NaN'), (21, '-NaN') on conflict (code) do nothing
+table t

@@ -845,6 +845,12 @@ kluster_grouped_expression(const RangeTblEntry *entry, AttrNumber column)
 	return NULL;
 }
 
+/*
+ * WCO_VIEW_CONFLICT_CHECK, which came with 15.20 and the releases beside it. By its number, because the server can be newer than
+ * the headers. An older server has no option of this kind.
+ */
+#define KLUSTER_VIEW_CONFLICT_CHECK ((WCOKind) (WCO_RLS_MERGE_DELETE_CHECK + 1))
+
 /* PostgreSQL 15 has one list of generated columns for new and for updated rows, which the first row would decide. */
 #if PG_VERSION_NUM >= 160000
 #define KLUSTER_PREPARE_ALL_GENERATED(target, estate) ((void) 0)

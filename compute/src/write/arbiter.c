@@ -5,6 +5,7 @@
 
 #include "access/genam.h"
 #include "catalog/index.h"
+#include "catalog/pg_type.h"
 #include "executor/executor.h"
 #include "utils/rel.h"
 
@@ -123,6 +124,11 @@ append_value(StringInfo out, const KlusterArbiterPart *part, Datum value)
 {
 	StringInfoData literal;
 
+	/* Keys are compared by their texts, and -0 equals 0. */
+	if (part->codec->mapped.type == FLOAT8OID && DatumGetFloat8(value) == 0)
+		value = Float8GetDatum(0);
+	if (part->codec->mapped.type == FLOAT4OID && DatumGetFloat4(value) == 0)
+		value = Float4GetDatum(0);
 	if (!part->is_digest)
 	{
 		kluster_append_value(out, part->codec, value);

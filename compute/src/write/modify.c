@@ -196,7 +196,7 @@ kluster_check_policies(KlusterModify *modify, ResultRelInfo *target, TupleTableS
 
 	if (target->ri_WithCheckOptions == NIL)
 		return;
-	if (kind != WCO_RLS_CONFLICT_CHECK)
+	if (kind != WCO_RLS_CONFLICT_CHECK && kind != KLUSTER_VIEW_CONFLICT_CHECK)
 		show_whole_oid(modify, target, row);
 	ExecWithCheckOptions(kind, target, row, modify->estate);
 	row->tts_tableOid = own;

@@ -271,12 +271,14 @@ update_existing(KlusterModify *modify, ResultRelInfo *target, TupleTableSlot *pr
 		(kluster_is_inner_change(modify, identity_of(modify, existing, set->oc_Existing)) ||
 		 kluster_is_inner_change(modify, kluster_stored_text(modify, set->oc_Existing))))
 		raise_second_time();
+	/* Before the WHERE, whose functions must not see a row that a policy or a view hides. */
+	kluster_check_policies(modify, target, set->oc_Existing, WCO_RLS_CONFLICT_CHECK);
+	kluster_check_policies(modify, target, set->oc_Existing, KLUSTER_VIEW_CONFLICT_CHECK);
 	context->ecxt_scantuple = set->oc_Existing;
 	context->ecxt_innertuple = proposed;
 	context->ecxt_outertuple = NULL;
 	if (!ExecQual(set->oc_WhereClause, context))
 		return NULL;
-	kluster_check_policies(modify, target, set->oc_Existing, WCO_RLS_CONFLICT_CHECK);
 	after = ExecProject(set->oc_ProjInfo);
 	/* SET can read a WITH query that changes the row first. */
 	if (kluster_set_has(modify->upsert->touched, key->data, key->len) ||

@@ -13,6 +13,7 @@
 #include "utils/fmgroids.h"
 #include "utils/rel.h"
 
+#include "base/compat.h"
 #include "table/part.h"
 #include "table/shown/whole_oid.h"
 
@@ -90,7 +91,7 @@ kluster_give_policies_whole_oids(Query *query)
 	{
 		WithCheckOption *check = lfirst(cell);
 
-		if (check->kind != WCO_VIEW_CHECK)
+		if (check->kind != WCO_VIEW_CHECK && check->kind != KLUSTER_VIEW_CONFLICT_CHECK)
 			check->qual = replace_in(check->qual, query->resultRelation,
 									 rt_fetch(query->resultRelation, query->rtable)->relid);
 	}
