@@ -851,6 +851,22 @@ kluster_grouped_expression(const RangeTblEntry *entry, AttrNumber column)
  */
 #define KLUSTER_VIEW_CONFLICT_CHECK ((WCOKind) (WCO_RLS_MERGE_DELETE_CHECK + 1))
 
+#if PG_VERSION_NUM >= 160000
+#define KLUSTER_RANGE_OF(type, lower, upper) range_serialize(type, lower, upper, false, NULL)
+#else
+#define KLUSTER_RANGE_OF(type, lower, upper) range_serialize(type, lower, upper, false)
+#endif
+
+/* PostgreSQL checks USAGE on the types of stored expressions since 15.19 and the releases beside it. Older servers lack the symbol. */
+extern void CheckUsageOnTypesInSingleRelExpr(Node *expression, Oid relid, Oid role) __attribute__((weak));
+
+static inline void
+kluster_require_usage_of_types(Node *expression, Oid relid)
+{
+	if (CheckUsageOnTypesInSingleRelExpr != NULL)
+		CheckUsageOnTypesInSingleRelExpr(expression, relid, GetUserId());
+}
+
 /* PostgreSQL 15 has one list of generated columns for new and for updated rows, which the first row would decide. */
 #if PG_VERSION_NUM >= 160000
 #define KLUSTER_PREPARE_ALL_GENERATED(target, estate) ((void) 0)

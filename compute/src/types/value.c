@@ -28,6 +28,7 @@
 #include "types/decimal.h"
 #include "types/enum_label.h"
 #include "base/quote.h"
+#include "types/range_text.h"
 #include "types/stand_in.h"
 #include "types/value.h"
 
@@ -41,8 +42,8 @@ part_of(Oid type)
 }
 
 /*
- * The input function for a range or an array of a domain runs the checks of the domain, which PostgreSQL does only for new values. They are code of its
- * owner, and must not run as a superuser who reads the table. Returns InvalidOid for other types.
+ * The input function for an array of a domain runs the checks of the domain, which PostgreSQL does only for new values. They are code of its
+ * owner, and must not run as a superuser who reads the table. Returns InvalidOid for types other than arrays and ranges of domains.
  */
 static Oid
 owner_of_checks(Oid type)
@@ -181,6 +182,8 @@ read_text(KlusterCodec *codec, char *text)
 
 	if (!OidIsValid(codec->checked_as))
 		return InputFunctionCall(&codec->input, text, codec->io_param, codec->mapped.typmod);
+	if (type_is_range(codec->mapped.type) || type_is_multirange(codec->mapped.type))
+		return kluster_read_range(codec->mapped.type, text);
 	owner = kluster_act_as(codec->checked_as);
 	value = InputFunctionCall(&codec->input, text, codec->io_param, codec->mapped.typmod);
 	kluster_end_elevation(&owner);
@@ -866,9 +869,6 @@ kluster_read_value(KlusterCodec *codec, char *text, unsigned long length)
 {
 	const char *at = text;
 
-	/* The check of a domain can run a query, which overwrites the buffer of the connection. */
-	if (OidIsValid(codec->checked_as))
-		text = memcpy(palloc(length + 1), text, length + 1);
 	if (codec->infinity != NULL &&
 		strncmp(text + (text[0] == '-'), codec->infinity, strlen(codec->infinity)) == 0)
 		return read_text(codec, text[0] == '-' ? "-Infinity" : "Infinity");

@@ -73,7 +73,7 @@ test('consoles find the shard of each table in pg_class; other clients do not se
   await compute.query('RESET search_path');
 });
 
-test('reading a range over a domain runs the checks of the domain as its owner', async () => {
+test('reading a range over a domain does not run the checks of the domain as the reader', async () => {
   onTestFinished(async () => void (await compute.query('ROLLBACK')));
   await compute.query(`BEGIN; CREATE ROLE maker; GRANT CREATE ON SCHEMA public TO maker; SET LOCAL ROLE maker;
     CREATE DOMAIN own AS int CHECK (current_user = 'maker'); CREATE TYPE owns AS RANGE (subtype = own);
