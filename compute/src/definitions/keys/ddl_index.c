@@ -575,6 +575,15 @@ is_for_partitions(const IndexStmt *statement)
 	return statement->relation == NULL || statement->relation->inh;
 }
 
+static void
+check_usage_of_types(Relation relation, const IndexInfo *info)
+{
+	ListCell *cell;
+
+	foreach(cell, list_concat_copy(info->ii_Expressions, info->ii_Predicate))
+		kluster_require_usage_of_types(lfirst(cell), RelationGetRelid(relation));
+}
+
 static Oid
 create_entry(Relation relation, IndexStmt *written, Oid parent_index, Oid parent_constraint, Oid *constraint)
 {
@@ -586,6 +595,9 @@ create_entry(Relation relation, IndexStmt *written, Oid parent_index, Oid parent
 	Oid index;
 
 	read_columns(relation, statement, &columns);
+	/* Not for the copy in a partition, or an index that ALTER TABLE creates again. */
+	if (!kluster_replaying() && !OidIsValid(parent_index) && !statement->reset_default_tblspc)
+		check_usage_of_types(relation, columns.info);
 	check_partition_key(relation, statement, &columns);
 	if (statement->isconstraint)
 		flags |= INDEX_CREATE_ADD_CONSTRAINT;

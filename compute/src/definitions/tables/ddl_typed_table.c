@@ -16,6 +16,8 @@
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
+#include "base/compat.h"
+#include "definitions/log/ddl_applied.h"
 #include "definitions/tables/ddl_typed_table.h"
 
 /* The next column that exists, from `*at` on; NULL after the last one. */
@@ -74,6 +76,9 @@ find_type(Relation relation, const TypeName *name)
 
 	check_of_type(found);
 	ReleaseSysCache(found);
+	if (!kluster_replaying())
+		kluster_require_usage_of_types((Node *) makeNullConst(type, -1, InvalidOid),
+									   RelationGetRelid(relation));
 	if (has_superclass(RelationGetRelid(relation)))
 		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE), errmsg("typed tables cannot inherit")));
 	check_columns(relation, type);
