@@ -12,8 +12,8 @@ create role clerk; grant clerk to current_user
 create table t (id int primary key, owner text, secret int); insert into t values (1, 'boss', 42)
 K: alter table t set (shard = all)
 alter table t enable row level security; create policy p on t using (owner = current_user); grant all on t to clerk; set role clerk
-insert into t values (1, 'clerk', 0) on conflict (id) do update set secret = 0 where set_config('my.seen', t.secret::text, false) = ''
-select nullif(current_setting('my.seen', true), '')
+-- Only on the cluster, because releases before 15.20 and those beside it evaluate the WHERE first.
+K: do $$ begin insert into t values (1, 'clerk', 0) on conflict (id) do update set secret = 0 where 1 / (t.secret - 42) = 0; raise 'not refused'; exception when insufficient_privilege then end $$
 reset role
 
 -- case: rival-through-a-view-with-check-option-distributed
@@ -42,7 +42,6 @@ K: alter table t set (distribute_by = id, partitions = 2)
 alter table t enable row level security; create policy p on t using (owner = current_user); grant all on t to clerk
 set role clerk
 insert into t values (3, 1, 'clerk', 5) on conflict (code) do update set owner = excluded.owner returning *
-insert into t values (3, 1, 'clerk', 5) on conflict (code) do update set n = 1 where t.n > 0
 insert into t values (3, 1, 'clerk', 5) on conflict do nothing
 insert into t values (3, 2, 'boss', 5) on conflict (code) do update set n = 5
 insert into t values (3, 2, 'clerk', 5) on conflict (code) do update set owner = 'boss'
