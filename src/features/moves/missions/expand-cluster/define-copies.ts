@@ -3,7 +3,7 @@ import { recordMove, setMoveStage } from '../../catalog/table-moves.ts';
 import { runOperation } from '../../../../base/client/agent-operation.ts';
 import { colonAddress, isInUse, type HostPort } from '../../../../base/core/model.ts';
 import { atTable } from '../../../../base/engines/mysql/at-table.ts';
-import { executedGtids, waitForGtids } from '../../../../base/engines/mysql/replication/gtid.ts';
+import { executedGtids, loggedGtids, waitForGtids } from '../../../../base/engines/mysql/replication/gtid.ts';
 import {
   definitionDigest,
   dropTables,
@@ -166,19 +166,28 @@ export async function recordTables(
   await database.write((sql) => recordMove(sql, record), context.signal);
 }
 
-/** Waits until all active replicas have executed the transactions of the primary. */
+/**
+ * Waits until the replicas have executed the transactions of the primary. Not for one with transactions of its own, as a former
+ * primary can have: it follows only after its rebuild, which may be waiting for this job.
+ */
 export async function awaitReplicas(
-  { signal }: Context,
+  { signal }: Pick<Context, 'signal'>,
   { nodes, primary, access }: ShardNow,
 ): Promise<void> {
   const executed = await access.mysql(primary, signal, executedGtids);
+  const isErrant = async (session: SqlSession): Promise<boolean> => {
+    const own = GtidSet.parse(await executedGtids(session));
+    // Afterwards, so that it includes everything that the replica has received.
+    return !GtidSet.parse(await access.mysql(primary, signal, loggedGtids)).contains(own);
+  };
   await Promise.all(
     nodes.filter(isInUse).map((node) =>
       access.mysql(node, signal, (session) => {
         const track = trackApplier(signal, GtidSet.parse(executed));
         return until(signal, followMs, `${colonAddress(node)} to catch up`, async () => {
           await track(session);
-          return (await waitForGtids(session, executed, roundSeconds)) || 'it is too far behind its primary';
+          const isOver = (await waitForGtids(session, executed, roundSeconds)) || (await isErrant(session));
+          return isOver || 'it is too far behind its primary';
         });
       }),
     ),
