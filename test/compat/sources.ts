@@ -1,13 +1,14 @@
-import { access, mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PrivateApt } from '../../src/control/setup/private-apt.ts';
 import { runOrFail } from '../../src/control/setup/run-program.ts';
 import {
-  enginesDirectory,
   findOriginalPostgres,
   type PostgresInstallation,
 } from '../../src/base/engines/installation/installation.ts';
 import { majorOf } from '../../src/base/engines/installation/postgres-installation.ts';
+import { installTool } from './shared-tool.ts';
 
 /** The release of Debian that has the sources of a PostgreSQL version. */
 const suites: Readonly<Record<number, string>> = { 15: 'bookworm', 17: 'trixie', 18: 'sid' };
@@ -23,12 +24,10 @@ export interface RegressionTests {
 
 /** Fetches the tests once, from Debian's source package of this PostgreSQL version. */
 export async function regressionTests(postgres: PostgresInstallation): Promise<RegressionTests> {
-  const place = join(enginesDirectory(), 'test-tools', `postgresql-${String(majorOf(postgres))}-source`);
-  const present = await access(place).then(
-    () => true,
-    () => false,
-  );
-  if (!present) await fetchInto(place, majorOf(postgres));
+  const major = majorOf(postgres);
+  const place = await installTool(`postgresql-${String(major)}-source`, async (into) => {
+    if (!existsSync(into)) await fetchInto(into, major);
+  });
   const directory = join(place, 'src', 'test', 'regress');
   return { directory, library: directory };
 }

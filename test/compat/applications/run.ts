@@ -1,12 +1,11 @@
 import { existsSync } from 'node:fs';
-import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { enginesDirectory } from '../../../src/base/engines/installation/installation.ts';
 import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { runOrFail, runProgram } from '../../../src/control/setup/run-program.ts';
-import { whileLocked } from '../../../src/control/setup/setup-lock.ts';
 import { reportDistributedTables } from '../distributed/tables.ts';
 import { runStatements, withSecondComputeNode, withServers } from '../servers.ts';
+import { installTool } from '../shared-tool.ts';
 
 type Command = readonly [file: string, ...args: string[]];
 
@@ -140,17 +139,12 @@ export async function runApplications(names: readonly string[]): Promise<void> {
 }
 
 /** Returns their directory, which also has the files of `programs`. */
-export async function installApplications(names: readonly string[]): Promise<string> {
-  // Outside of the project, which does not depend on them.
-  const directory = join(enginesDirectory(), 'test-tools', 'applications');
-  await mkdir(directory, { recursive: true });
-  // `test:all` can run two suites with these programs at once.
-  await whileLocked(join(directory, 'lock'), async () => {
+export function installApplications(names: readonly string[]): Promise<string> {
+  return installTool('applications', async (directory) => {
     await cp(join('test', 'compat', 'applications', 'programs'), directory, { recursive: true });
     for (const application of applications)
       if (names.includes(application.name)) await install(application, directory);
   });
-  return directory;
 }
 
 /** Needs the network only when the libraries have changed. */

@@ -1,10 +1,10 @@
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { enginesDirectory } from '../../../src/base/engines/installation/installation.ts';
 import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { runOrFail, runProgram } from '../../../src/control/setup/run-program.ts';
 import { reportDistributedTables } from '../distributed/tables.ts';
 import { runStatements, withServers } from '../servers.ts';
+import { installTool } from '../shared-tool.ts';
 
 const mappers = ['typeorm', 'sequelize', 'drizzle'];
 const deadlineMs = 600_000;
@@ -14,13 +14,7 @@ const deadlineMs = 600_000;
  * enumeration. Sets the exit code if it fails, or prints something else on the compute node.
  */
 export async function runMappers(chosen: readonly string[]): Promise<void> {
-  // Outside of the project, which does not depend on the mappers.
-  const directory = join(enginesDirectory(), 'test-tools', 'mappers');
-  await cp(join('test', 'compat', 'mappers', 'applications'), directory, { recursive: true });
-  await runOrFail(['npm', 'install', '--ignore-scripts', '--no-audit'], 'It needs the registry of npm.', {
-    directory,
-    deadlineMs,
-  });
+  const directory = await installTool('mappers', installMappers);
   await withServers(async ({ plain, compute }) => {
     for (const mapper of chosen.length === 0 ? mappers : chosen) {
       const [expected, found] = [
@@ -34,6 +28,14 @@ export async function runMappers(chosen: readonly string[]): Promise<void> {
       if (!isSame) process.exitCode = 1;
       await reportDistributedTables(compute, mapper);
     }
+  });
+}
+
+async function installMappers(directory: string): Promise<void> {
+  await cp(join('test', 'compat', 'mappers', 'applications'), directory, { recursive: true });
+  await runOrFail(['npm', 'install', '--ignore-scripts', '--no-audit'], 'It needs the registry of npm.', {
+    directory,
+    deadlineMs,
   });
 }
 
