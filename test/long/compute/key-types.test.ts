@@ -59,8 +59,8 @@ async function underWrites(
       await session.query(changes);
       rounds += 1;
     } catch (error) {
-      // The tables are closed at the end of a repartitioning.
-      if (!(error instanceof DatabaseError) || error.code !== '55000') throw error;
+      // The tables are closed at the end of a repartitioning. Before, jobs lock them in another order than this transaction.
+      if (!(error instanceof DatabaseError) || !['55000', '40P01'].includes(error.code ?? '')) throw error;
     }
   }
   expect(await installation.ended(job)).toMatchObject({ status: 'done', error: null });
