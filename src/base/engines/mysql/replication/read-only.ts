@@ -2,6 +2,8 @@ import { isClosed, type Cluster } from '../../../core/model.ts';
 import { pause } from '../../../core/timing.ts';
 import { numberOf, type SqlSession } from '../../sql.ts';
 import { disconnect, disconnectClients } from '../session/clients.ts';
+import { disconnectHolder } from '../session/named-lock.ts';
+import { rowsLock } from './follower-locks.ts';
 
 export async function isSuperReadOnly(session: SqlSession): Promise<boolean> {
   const [row] = await session.rows('SELECT @@GLOBAL.super_read_only AS value');
@@ -67,6 +69,8 @@ export async function makeReadOnly(session: SqlSession): Promise<void> {
 export async function closeAndDisconnect(session: SqlSession, spare: readonly string[]): Promise<void> {
   await makeReadOnly(session);
   await disconnectClients(session, { spare, onlyBusy: false });
+  // The follower of a standby commits such branches too, with an account that is spared.
+  await disconnectHolder(session, rowsLock);
 }
 
 export interface ClosingSessions {

@@ -33,21 +33,27 @@ interface Ending extends Pick<ClientChoice, 'spare'> {
   readonly waitMs?: number;
 }
 
-/** Like `disconnectClients`, and waits until none of them can commit any more. KILL does not wait for that. */
+/**
+ * Like `disconnectClients`, and waits until none of them can commit any more. KILL does not wait for that.
+ * @returns the statements of those that still run after `waitMs`
+ */
 export async function endClients(
   session: SqlSession,
   { spare, further = [], waitMs = Infinity }: Ending,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<readonly string[]> {
   for (const id of further) await disconnect(session, id);
   const killed = new Set([...further, ...(await disconnectChosen(session, { spare, onlyBusy: false }))]);
   const since = performance.now();
   const mayCommit = (row: SqlRow): boolean =>
     killed.has(numberOf(row, 'Id')) &&
-    performance.now() - since < waitMs &&
     (performance.now() - since < rollingBackMs || textOrNull(row, 'Info') !== null);
-  while (killed.size > 0 && (await session.query('SHOW PROCESSLIST')).some(mayCommit))
-    await sleep(endingPollMs, signal);
+  for (; killed.size > 0; await sleep(endingPollMs, signal)) {
+    const left = (await session.query('SHOW PROCESSLIST')).filter(mayCommit);
+    if (left.length === 0 || performance.now() - since >= waitMs)
+      return left.flatMap((row) => textOrNull(row, 'Info') ?? []);
+  }
+  return [];
 }
 
 async function disconnectChosen(
