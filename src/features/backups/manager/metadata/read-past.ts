@@ -44,15 +44,12 @@ async function replayAhead(
 ): Promise<void> {
   const passOver = (error: unknown): void => {
     signal.throwIfAborted();
-    if (!(error instanceof KlusterError)) throw error;
+    // A storage that is away says nothing about its logs. The step is repeated.
+    if (!(error instanceof KlusterError) || error.kind === 'vault_unreachable') throw error;
   };
   const statements = new LoggedWork(undefined, []);
   const wish = { until, withPlace: server.withPlace };
-  await readAround({ ...logs, from: until }, wish, statements, signal).catch((error: unknown) => {
-    // The replay might reach the storage again, and pass the deletion. The step is repeated.
-    if (error instanceof KlusterError && error.kind === 'vault_unreachable') throw error;
-    passOver(error);
-  });
+  await readAround({ ...logs, from: until }, wish, statements, signal).catch(passOver);
   const table = quoteIdentifier(commitLogTable(cluster.name));
   const drop = statements.work.find(({ text }) => text.startsWith('DROP TABLE') && text.includes(table));
   await server.replayUntil(drop === undefined ? until + clockDifferenceUs : drop.at - 1).catch(passOver);
