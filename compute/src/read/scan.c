@@ -20,6 +20,7 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
+#include "base/assertion.h"
 #include "read/consistent_read.h"
 #include "read/cursor.h"
 #include "read/expressions/special_terms.h"
@@ -367,6 +368,15 @@ kluster_look_up_portion(KlusterScan *scan, const struct KlusterRanges *ranges)
 	return kluster_find_answer(scan);
 }
 
+/* Has its present run got a source of rows? A second one would return them again. */
+static bool
+has_begun(const KlusterScan *scan)
+{
+	return scan->result != NULL || scan->collected != NULL || scan->done ||
+		   (scan->lookups != NULL && scan->lookups->current >= 0) ||
+		   (scan->portions != NULL && kluster_portions_have_started(scan->portions));
+}
+
 /* Starts the scan for the statement that it belongs to, which may be an outer one. */
 static void
 start(ForeignScanState *node)
@@ -379,6 +389,7 @@ start(ForeignScanState *node)
 		kluster_start_portions(scan->portions);
 		return;
 	}
+	KLUSTER_ASSERT(scan->lookups == NULL || scan->lookups->current < 0);
 	sql = kluster_statement_of_scan(scan);
 	if (sql == NULL)
 		scan->done = true;
@@ -629,9 +640,7 @@ start_early(KlusterScan *scan)
 static bool
 can_start(KlusterScan *scan)
 {
-	return scan->result == NULL && scan->collected == NULL && !scan->done && !scan->depends &&
-		   !scan->query->is_being_filled &&
-		   (scan->portions == NULL || !kluster_portions_have_started(scan->portions)) &&
+	return !has_begun(scan) && !scan->depends && !scan->query->is_being_filled &&
 		   scan->node->ss.ps.state->es_epq_active == NULL;
 }
 

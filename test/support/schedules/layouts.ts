@@ -15,6 +15,8 @@ export interface Layout {
   /** The column of `p` to which `c.ref` refers. `g.ref` refers to `c.id`. */
   readonly target: string;
   readonly definitions: readonly string[];
+  /** Whether the cluster joins by bare nested loops. Otherwise only outdated statistics lead to them, by chance. */
+  readonly repeatsScans: boolean;
 }
 
 const placements = ['one shard', 'two shards', 'distributed', 'one shard', 'partitions'] as const;
@@ -45,7 +47,8 @@ class LayoutGenerator extends Drawing {
       const parent = level === 1 ? `p (${target})` : 'c (id)';
       this.#define(table, placement, level > 0 && level < depth ? this.#reference(parent) : '');
     }
-    return { schema: `layout_${number}`, tables, target, definitions: this.#definitions };
+    const repeatsScans = number % 3 === 2;
+    return { schema: `layout_${number}`, tables, target, definitions: this.#definitions, repeatsScans };
   }
 
   #reference(parent: string): string {

@@ -156,7 +156,10 @@ export class Stage {
 
   async #resetCluster(layout: Layout): Promise<Side> {
     const side = this.#cluster;
-    await side.use(layout, `SET statement_timeout = ${2 * deadlockMs}`);
+    const plans = ['hashjoin', 'mergejoin', 'material'].map(
+      (kind) => `SET enable_${kind} = ${!layout.repeatsScans}`,
+    );
+    await side.use(layout, [`SET statement_timeout = ${2 * deadlockMs}`, ...plans].join('; '));
     const emptying = layout.tables.map(({ name }) => `delete from ${name}`).toReversed();
     await side.owner.query(`${emptying.join('; ')}; ${filling(layout)}`);
     await side.forgetFailures();
