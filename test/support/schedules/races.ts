@@ -125,7 +125,8 @@ export async function raceForOrphans(track: Track, heat: Heat): Promise<void> {
 async function raceOfUpserts(track: Track, heat: Heat): Promise<void> {
   const { key } = track;
   await prepare(track, heat, 0);
-  const failures = new Failures(heat);
+  // A statement that InnoDB ends in a deadlock of inserts cannot be repeated with its snapshot.
+  const failures = new Failures(heat, ...(heat.level === 'read committed' ? [] : ['40P01']));
   let counted = 0;
   await inStep(track, heat, async (session, index, round) => {
     const value = 2 * round + Math.floor(index / 4);
