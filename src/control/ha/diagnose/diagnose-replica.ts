@@ -34,6 +34,15 @@ export function replicaFault(shard: ShardObservation, primary: Answered): Diagno
   return job?.action.urgent === true ? { ...atOnce, rebuild: job.action } : atOnce;
 }
 
+/** Whether only a rebuild lets the replica execute further transactions of the primary. */
+export function isStuck(replica: Answered, primary: Answered): boolean {
+  const { channel } = replica.answer;
+  const applies = channel?.applierRunning === true && (channel.receiverRunning || channel.connecting);
+  if (applies && sameAddress(channel.source, primary.node)) return false;
+  const state = channelFault({ ...replica, brokenMs: 0 }, primary)?.state;
+  return state === 'replica_errant' || state === 'replica_broken' || state === 'replica_behind';
+}
+
 function channelFault(replica: Replica, primary: Answered): Diagnosis | null {
   const { node, answer, brokenMs } = replica;
   const at = colonAddress(node);

@@ -32,12 +32,12 @@ const Slowness = Type.Object({ lagMs: Type.Number() });
  */
 export async function copyFiles(context: Context, move: Move): Promise<CopiedFiles> {
   await awaitStoppedNodes(context, move);
-  await prepareReceivers(context, move);
+  const stuck = await prepareReceivers(context, move);
   const share = (): void => void context.share(sharingBeforeImage(move.prepared));
   try {
     // The locks would hold up a running clone of the replica. Later clones avoid it.
     await untilAlone(context);
-    return await lockAndCopy(context, move, share);
+    return await lockAndCopy(context, move, { stuck, onLocked: share });
   } finally {
     share();
   }
@@ -58,15 +58,22 @@ async function awaitStoppedNodes(context: Context, move: Move): Promise<void> {
   }
 }
 
-async function lockAndCopy(context: Context, move: Move, onLocked: () => void): Promise<CopiedFiles> {
+interface Copying {
+  /** They get no files. Their rebuild lets the copy begin again. */
+  readonly stuck: readonly StorageNode[];
+  readonly onLocked: () => void;
+}
+
+async function lockAndCopy(context: Context, move: Move, { stuck, onLocked }: Copying): Promise<CopiedFiles> {
   const { services, signal } = context;
   const { prepared } = move;
   const { source, target } = await shardsOf(context, move);
   const written = await source.access.mysql(source.primary, signal, executedGtids);
   const wish = { except: [], allowPrimary: source.cluster.haMode === 'no_rep', maximumDelay };
   const from = await chooseSource(source, wish, signal);
-  const nodes = target.nodes.filter(isInUse);
-  const receivers = new Set(await Promise.all(nodes.map((node) => dataOf(context, node))));
+  const inUse = target.nodes.filter(isInUse);
+  const receivers = new Set(await Promise.all(inUse.map((node) => dataOf(context, node))));
+  const nodes = inUse.filter((node) => !stuck.some(({ id }) => id === node.id));
   const seen = new Map<number, { readonly done: number; readonly lagMs: number }>();
   const total = bytesOf(move.tables);
   return source.access.mysql(from, signal, async (session) => {

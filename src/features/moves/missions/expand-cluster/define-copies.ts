@@ -1,9 +1,9 @@
 import type { ExpandPrepared } from '../../../../control/catalog/moves/move-plan.ts';
 import { recordMove, setMoveStage } from '../../catalog/table-moves.ts';
 import { runOperation } from '../../../../base/client/agent-operation.ts';
-import { colonAddress, isInUse, type HostPort } from '../../../../base/core/model.ts';
+import { colonAddress, isInUse, type HostPort, type StorageNode } from '../../../../base/core/model.ts';
 import { atTable } from '../../../../base/engines/mysql/at-table.ts';
-import { executedGtids, loggedGtids, waitForGtids } from '../../../../base/engines/mysql/replication/gtid.ts';
+import { waitForGtids } from '../../../../base/engines/mysql/replication/gtid.ts';
 import {
   definitionDigest,
   dropTables,
@@ -19,23 +19,17 @@ import type { Step } from '../../../../control/jobs/plan.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { failoverRetry } from '../../../../control/missions/nodes/instances.ts';
-import type { NodePlace, ShardNow } from '../../../../control/missions/nodes/shard-now.ts';
+import type { NodePlace } from '../../../../control/missions/nodes/shard-now.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import { awaitReplicas } from './await-replicas.ts';
 import { moveOf, shardsOf, type Move, placeholderOf, sharingBeforeImage } from './move.ts';
 import { closeFormerWays } from './way-back.ts';
 import { tableText } from '../../../../control/queries/tables/tables-to-move.ts';
 import { defined, isPhysical, stepPaths } from './prepared.ts';
 import type { Way } from './way.ts';
 import { stalledMs } from '../../../../base/core/progress.ts';
-import { trackApplier } from '../../../../base/engines/mysql/replication/applier-progress.ts';
-import { GtidSet } from '../../../../base/core/gtid-set.ts';
-import { until } from '../../../../base/core/timing.ts';
 import { untilAlone, besideOthers } from '../../../../control/missions/shared-locks.ts';
 import { quoteTable } from '../../../../base/engines/mysql/session/quote.ts';
-
-/** In ms without progress. */
-const followMs = 3_600_000;
-const roundSeconds = 5;
 
 /** Creates the tables on the new shard, empty. If files are copied, without data files. */
 export function defineCopies(prepared: ExpandPrepared): Step<Services> {
@@ -141,13 +135,16 @@ export async function makeCopies(context: Context, move: Move, way: Way['kind'])
   if (way === 'physical') await prepareReceivers(context, move);
 }
 
-/** Afterwards every running node of the new shard has the empty copies and the placeholder. Can be repeated. */
-export async function prepareReceivers(context: Context, move: Move): Promise<void> {
+/**
+ * Afterwards every running node of the new shard has the empty copies and the placeholder. Can be repeated.
+ * @returns the exceptions, which need a rebuild
+ */
+export async function prepareReceivers(context: Context, move: Move): Promise<readonly StorageNode[]> {
   const { target } = await shardsOf(context, move);
   await target.access.mysql(target.primary, context.signal, (session) =>
     session.query(`CREATE TABLE IF NOT EXISTS ${quoteTable(placeholderOf(move))} (nothing int PRIMARY KEY)`),
   );
-  await awaitReplicas(context, target);
+  return awaitReplicas(context, target);
 }
 
 /** Records the move for consoles, and ends earlier ways back of its tables. */
@@ -164,34 +161,6 @@ export async function recordTables(
   const way = isPhysical(prepared) ? 'physical' : 'logical';
   const record = { job, tables: tables.map(tableText), source, target, way } as const;
   await database.write((sql) => recordMove(sql, record), context.signal);
-}
-
-/**
- * Waits until the replicas have executed the transactions of the primary. Not for one with transactions of its own, as a former
- * primary can have: it follows only after its rebuild, which may be waiting for this job.
- */
-export async function awaitReplicas(
-  { signal }: Pick<Context, 'signal'>,
-  { nodes, primary, access }: ShardNow,
-): Promise<void> {
-  const executed = await access.mysql(primary, signal, executedGtids);
-  const isErrant = async (session: SqlSession): Promise<boolean> => {
-    const own = GtidSet.parse(await executedGtids(session));
-    // Afterwards, so that it includes everything that the replica has received.
-    return !GtidSet.parse(await access.mysql(primary, signal, loggedGtids)).contains(own);
-  };
-  await Promise.all(
-    nodes.filter(isInUse).map((node) =>
-      access.mysql(node, signal, (session) => {
-        const track = trackApplier(signal, GtidSet.parse(executed));
-        return until(signal, followMs, `${colonAddress(node)} to catch up`, async () => {
-          await track(session);
-          const isOver = (await waitForGtids(session, executed, roundSeconds)) || (await isErrant(session));
-          return isOver || 'it is too far behind its primary';
-        });
-      }),
-    ),
-  );
 }
 
 /**
