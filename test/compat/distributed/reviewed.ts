@@ -11,6 +11,8 @@ export const distributedReasons: Reasons = [
       truncate: [289],
       // Catalog queries that are no lists of tables, locks, and the dropped objects of an event trigger.
       alter_table: [151, 241, 1546, 2316],
+      collate: [210],
+      'collate.icu.utf8': [342],
       create_index: [361],
       event_trigger: [278],
       foreign_key: [1508, 1538],
@@ -62,7 +64,7 @@ export const distributedReasons: Reasons = [
       // The batches of a hash join.
       join_hash: [485],
       // The values of ctid.
-      tid: [20],
+      tid: [19, 20],
       tidrangescan: [28, 82, 92, 93, 94, 95, 96],
       tidscan: [9, 14, 18, 23, 28, 33, 40, 48, 53, 60, 61, 62, 68, 69, 99],
     },
