@@ -53,6 +53,7 @@ kluster_begin_candidates(KlusterScan *scan, const List *plan)
 	*candidates = (KlusterCandidates){.scan = scan,
 									  .locker = locker,
 									  .flags = intVal(list_nth(plan, KLUSTER_LOCK_FLAGS)),
+									  .last_birth = kluster_new_birth(),
 									  .store = kluster_begin_found_store(scan->owner)};
 	candidates->context =
 		AllocSetContextCreate(CurrentMemoryContext, "kluster locked rows", ALLOCSET_DEFAULT_SIZES);
@@ -120,6 +121,21 @@ key_of(const KlusterCandidates *candidates, TupleTableSlot *slot)
 	return key.data;
 }
 
+/*
+ * A scan that locks cannot read outside of its transaction if it needs the snapshot or earlier changes. Most such scans never come to
+ * the rows that later commands write, so only these rows are refused.
+ */
+static void
+refuse_later_row(const KlusterCandidates *candidates, const KlusterFoundRow *row)
+{
+	Oid relid = candidates->locker->relid;
+	CommandId command = candidates->scan->node->ss.ps.state->es_snapshot->curcid;
+
+	if (kluster_is_changed_since(relid, command + 1) && row->version == kluster_own_version() &&
+		(row->birth > candidates->last_birth || !kluster_is_changed_before(relid, command)))
+		kluster_refuse_own_changes(relid);
+}
+
 void
 kluster_note_candidate(KlusterCandidates *candidates, TupleTableSlot *slot, char **values,
 					   const unsigned long *lengths)
@@ -136,6 +152,7 @@ kluster_note_candidate(KlusterCandidates *candidates, TupleTableSlot *slot, char
 			row.birth = strtoi64(values[i], NULL, 10);
 		else if (scan->attributes[i] == KLUSTER_VERSION_ATTRIBUTE)
 			row.version = (TransactionId) strtoul(values[i], NULL, 10);
+	refuse_later_row(candidates, &row);
 	if (row.key == NULL || candidates->are_locked ||
 		(candidates->has_attempt && values[scan->fields][0] == '1'))
 		row.outcome = KLUSTER_LOCKED;

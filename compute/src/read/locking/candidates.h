@@ -18,6 +18,7 @@ typedef struct KlusterCandidates
 	KlusterRowLocker *locker;
 	int flags; /* KlusterLockFlags */
 	KlusterFoundStore *store;
+	int64 last_birth;	  /* of the rows that this transaction has inserted before the statement, at most */
 	HTAB *places;		  /* by the numbers of the rows, if these stay their ctids; otherwise NULL */
 	bool are_locked;	  /* by the statement of the scan */
 	bool has_attempt;	  /* its last field says so for each row ... */
