@@ -87,6 +87,7 @@
 #include "read/joins/key_filter.h"
 #include "read/joins/lookup_cost.h"
 #include "read/joins/lookups.h"
+#include "read/joins/rescans.h"
 #include "read/locking/row_mark.h"
 #include "read/own_changes.h"
 #include "read/partitions/combine.h"
@@ -375,6 +376,9 @@ start_plan(QueryDesc *query, int flags)
 
 	/* After PostgreSQL has checked the privileges. */
 	kluster_refuse_local_query(query->plannedstmt);
+
+	/* Before any scan starts. */
+	kluster_find_rescans(query);
 
 	/* These need the nodes of the executor. The snapshots come first, because the others can start scans. */
 	kluster_start_isolation(query->estate);

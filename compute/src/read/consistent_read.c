@@ -7,7 +7,6 @@
 #include "postgres.h"
 
 #include "access/xact.h"
-#include "nodes/nodeFuncs.h"
 
 #include "base/settings.h"
 #include "cluster/advisory/advisory.h"
@@ -122,35 +121,6 @@ reads_committed_tables(KlusterScan *scan)
 	return !scan->needs_own_changes;
 }
 
-static bool
-has_scan(PlanState *node, void *context)
-{
-	return kluster_scan_in(node) != NULL || planstate_tree_walker(node, has_scan, NULL);
-}
-
-/* A scan is not told that it will be repeated if only a node above it has parameters. */
-static bool
-repeats_above_scan(const EState *estate)
-{
-	const ListCell *cell;
-
-	if (estate->es_plannedstmt->paramExecTypes == NIL || !only_reads(estate->es_plannedstmt))
-		return false;
-	foreach(cell, estate->es_subplanstates)
-	{
-		PlanState *node = lfirst(cell);
-
-		if (node != NULL && (IsA(node, RecursiveUnionState) || !bms_is_empty(node->plan->extParam)) &&
-			has_scan(node, NULL))
-			return true;
-	}
-	foreach(cell, estate->es_range_table)
-		if (lfirst_node(RangeTblEntry, cell)->lateral &&
-			lfirst_node(RangeTblEntry, cell)->rtekind == RTE_SUBQUERY)
-			return true;
-	return false;
-}
-
 /* The shards on which the query needs snapshots; NIL if they would serve only one statement. By default, they do not keep it from the replica of one shard. */
 static List *
 shards_of(List *scans, bool is_cursor, bool checks_again)
@@ -168,8 +138,7 @@ shards_of(List *scans, bool is_cursor, bool checks_again)
 		}
 	if (is_cursor || has_portions(served) || list_length(shards) != 1 || checks_again)
 		return shards;
-	if (list_length(served) == 1 && !((KlusterScan *) linitial(served))->repeats &&
-		!repeats_above_scan(((KlusterScan *) linitial(served))->node->ss.ps.state))
+	if (list_length(served) == 1 && !((KlusterScan *) linitial(served))->repeats)
 		return NIL;
 	return kluster_consistent_reads == KLUSTER_CONSISTENT_ON || !kluster_may_use_replicas() ? shards : NIL;
 }
@@ -178,7 +147,7 @@ static void
 begin_query(EState *estate, bool is_cursor)
 {
 	List *scans = kluster_scans_of(estate);
-	bool repeats = repeats_above_scan(estate);
+	bool repeats = false;
 	bool locks = false;
 	bool checks_again = false;
 	List *shards;

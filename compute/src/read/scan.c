@@ -34,6 +34,7 @@
 #include "read/joins/explain_work.h"
 #include "read/joins/key_filter.h"
 #include "read/joins/lookups.h"
+#include "read/joins/rescans.h"
 #include "read/siblings/siblings.h"
 #include "read/relation.h"
 #include "read/row_identity.h"
@@ -161,55 +162,6 @@ require_utf8(void)
 							   GetDatabaseEncodingName())));
 }
 
-/* Without those that have no type, and so no value, such as the one by which PostgreSQL checks locked rows again. */
-static Bitmapset *
-parameters_of(const ForeignScanState *node)
-{
-	Bitmapset *parameters = NULL;
-
-	for (int i = -1; (i = bms_next_member(node->ss.ps.plan->allParam, i)) >= 0;)
-		if (node->ss.ps.subPlan != NIL ||
-			OidIsValid(list_nth_oid(node->ss.ps.state->es_plannedstmt->paramExecTypes, i)))
-			parameters = bms_add_member(parameters, i);
-	return parameters;
-}
-
-/* Parameters that have a single value in the whole statement, or are used only when rows are checked again. */
-static Bitmapset *
-steady_parameters(Plan *plan, Bitmapset *steady)
-{
-	for (; plan != NULL; plan = outerPlan(plan))
-	{
-		ListCell *cell;
-		ListCell *parameter;
-
-		foreach(cell, plan->initPlan)
-			foreach(parameter, lfirst_node(SubPlan, cell)->setParam)
-				steady = bms_add_member(steady, lfirst_int(parameter));
-		if (IsA(plan, ModifyTable))
-			steady = bms_add_member(steady, ((ModifyTable *) plan)->epqParam);
-		else if (IsA(plan, LockRows))
-			steady = bms_add_member(steady, ((LockRows *) plan)->epqParam);
-	}
-	return steady;
-}
-
-static bool
-depends_on_rows(ForeignScanState *node)
-{
-	PlannedStmt *statement = node->ss.ps.state->es_plannedstmt;
-	Bitmapset *steady;
-	ListCell *cell;
-
-	if (bms_is_empty(node->ss.ps.plan->allParam))
-		return false;
-	steady = steady_parameters(statement->planTree, NULL);
-	foreach(cell, statement->subplans)
-		if (lfirst(cell) != NULL && IsA(lfirst(cell), ModifyTable))
-			steady = steady_parameters(lfirst(cell), steady);
-	return !bms_is_subset(parameters_of(node), steady);
-}
-
 static List *
 tables_of(const ForeignScan *plan, EState *estate)
 {
@@ -246,7 +198,7 @@ kluster_begin_scan(ForeignScanState *node, int flags)
 					  : (KlusterCtidSpacing){1, 0};
 	scan->access = intVal(list_nth(plan->fdw_private, KLUSTER_SCAN_LOCKS)) ? KLUSTER_WRITE : KLUSTER_READ;
 	scan->is_one_row = intVal(list_nth(plan->fdw_private, KLUSTER_SCAN_IS_ONE_ROW)) != 0;
-	scan->depends = depends_on_rows(node);
+	scan->depends = kluster_depends_on_rows(node);
 	scan->repeats = (flags & EXEC_FLAG_REWIND) != 0 || scan->depends;
 	scan->level = GetCurrentTransactionNestLevel();
 	scan->owner = CurrentResourceOwner;
@@ -711,25 +663,6 @@ must_precede(const KlusterScan *scan, const List *changed)
 		   kluster_would_lose_rows(&scan->subqueries, changed, command);
 }
 
-static bool
-note_as_repeated(PlanState *node, void *context)
-{
-	if (kluster_scan_in(node) != NULL)
-		kluster_scan_in(node)->repeats = true;
-	return planstate_tree_walker(node, note_as_repeated, NULL);
-}
-
-/* A recursion also repeats its scans without parameters, and does not tell them. */
-static void
-note_recursions(const EState *estate)
-{
-	const ListCell *cell;
-
-	foreach(cell, estate == NULL ? NIL : estate->es_subplanstates)
-		if (lfirst(cell) != NULL && IsA(lfirst(cell), RecursiveUnionState))
-			(void) note_as_repeated(innerPlanState(lfirst(cell)), NULL);
-}
-
 bool
 kluster_start_scans(EState *estate, Oid relid)
 {
@@ -738,7 +671,6 @@ kluster_start_scans(EState *estate, Oid relid)
 	dlist_iter at;
 
 	kluster_finish_cursors(relid);
-	note_recursions(estate);
 	dlist_foreach(at, &open_scans)
 	{
 		KlusterScan *scan = dlist_container(KlusterScan, link, at.cur);
@@ -776,7 +708,7 @@ kluster_start_plain_scans(EState *estate)
 	{
 		KlusterScan *scan = lfirst(cell);
 
-		if (can_start(scan) && bms_is_empty(parameters_of(scan->node)))
+		if (can_start(scan) && bms_is_empty(kluster_parameters_of_scan(scan->node)))
 			start_early(scan);
 	}
 }
@@ -822,7 +754,6 @@ has_repeated_scan(PlanState *node, void *scans)
 bool
 kluster_has_repeated_scan(PlanState *node)
 {
-	note_recursions(node->state);
 	return has_repeated_scan(node, kluster_scans_of(node->state));
 }
 

@@ -1,0 +1,119 @@
+-- Scans that run again, because of their own parameters or those of a node above them, all read the moment of their statement.
+
+-- case: insert-reads-two-moments
+create table o (id int primary key); create table s (v int); create table log (a int primary key, b int)
+insert into o select generate_series(1, 3000); insert into s values (10); insert into log values (1, 0); analyze o, s
+B: begin; delete from log; update s set v = 11
+insert into log select id, (select sum(v) from s where o.id > 0) from o
+B: commit
+select b, count(*) from log group by 1
+
+-- case: cursor-reads-two-moments
+create table o (id int primary key); create table s (v int); insert into o values (1), (2), (3); insert into s values (10)
+begin; declare c no scroll cursor for select (select sum(v) from s where o.id > 0) from o; fetch 1 c
+select count(*) from o
+B: update s set v = 11
+fetch all c
+commit
+
+-- case: an-update-does-not-change-the-rows-that-its-function-inserts
+create table o (id int primary key); create table s (id int primary key, k int, n int); create index on s (k)
+insert into o select generate_series(1, 30); insert into s select g, g, 0 from generate_series(1, 20000) g; analyze o, s
+create function added(id int, k int) returns int language sql as 'insert into s select -id, k + 1, 0 where id > 0; select 1'
+begin isolation level repeatable read
+K: do $r$ begin update s set n = added(s.id, s.k) from o where s.k = o.id; raise 'accepted'; exception when sqlstate '0A000' then null; end $r$
+select count(*), sum(n) from s; commit
+
+-- case: a-locking-loop-changes-its-own-rows
+create table o (id int primary key); create table s (id int primary key, k int, n int); create index on s (k)
+insert into o select generate_series(1, 30); insert into s select g, g, 0 from generate_series(1, 20000) g; analyze o, s
+begin isolation level repeatable read; update s set n = 1 where id < 40; insert into s values (-1, 29, 0)
+do $$ declare r record; begin for r in select s.id, s.k from (select * from o order by id) o join s on s.k = o.id for update of s loop update s set n = n + 1 where id = r.id; insert into s values (r.id + 30000, 0, 0); end loop; end $$
+select count(*), sum(n) from s; commit
+
+-- case: a-locking-cursor-returns-no-later-insert
+create table o (id int primary key); create table s (id int primary key, k int, n int); create index on s (k)
+insert into o select generate_series(1, 30); insert into s select g, g, 0 from generate_series(1, 20000) g; analyze o, s
+begin; update s set n = 1 where id = 20000
+declare c cursor for select s.id, s.k from (select * from o order by id) o join s on s.k = o.id for update of s
+insert into s values (-1, 30, 0)
+K: do $r$ declare c refcursor = 'c'; begin move forward all from c; raise 'accepted'; exception when sqlstate '0A000' then null; end $r$
+rollback
+
+-- case: a-locking-cursor-returns-no-later-update
+create table o (id int primary key); create table s (id int primary key, k int, n int); create index on s (k)
+insert into o select generate_series(1, 30); insert into s select g, g, 0 from generate_series(1, 20000) g; analyze o, s
+begin isolation level repeatable read
+declare c cursor for select s.id, s.k from (select * from o order by id) o join s on s.k = o.id for update of s
+update s set k = 30 where id = 500
+K: do $r$ declare c refcursor = 'c'; begin move forward all from c; raise 'accepted'; exception when sqlstate '0A000' then null; end $r$
+rollback
+
+-- case: cursor-recursion
+create table o (id int primary key, k int); create table s (id int primary key, v int); create table log (a int primary key, b int)
+insert into o select g, g from generate_series(1, 4) g; insert into s values (1, 10), (2, 20); analyze o, s
+begin; declare c no scroll cursor for with recursive r(n, t) as (select 1, 0 union all select n + 1, s.v from r join s on s.id = 1 where n < 4) select * from r; move 1 c
+select count(*) from log
+B: update s set v = v + 1
+fetch all c
+commit
+
+-- case: cursor-subquery-over-group
+create table o (id int primary key, k int); create table s (id int primary key, v int); create table log (a int primary key, b int)
+insert into o select g, g from generate_series(1, 4) g; insert into s values (1, 10), (2, 20); analyze o, s
+begin; declare c no scroll cursor for select (select max(t) from (select id, sum(v) t from s group by id order by 2 desc limit 5) x where x.t > o.k) from o; move 1 c
+select count(*) from log
+B: update s set v = v + 1
+fetch all c
+commit
+
+-- case: cursor-hashed-subplan
+create table o (id int primary key, k int); create table s (id int primary key, v int); create table log (a int primary key, b int)
+insert into o select g, g from generate_series(1, 4) g; insert into s values (1, 10), (2, 20); analyze o, s
+K: alter table o set (distribute_by = id, partitions = 2)
+insert into o select g, g from generate_series(5, 3000) g; analyze o
+begin; declare c no scroll cursor for select 10 + length(md5(k::text)) - 32 + 0 * k in (select v from s) from o; move 1 c
+select count(*) from log
+B: update s set v = v + 1
+fetch all c
+commit
+
+-- case: insert-waits-lateral
+create table o (id int primary key, k int); create table s (id int primary key, v int); create table log (a int primary key, b int)
+insert into o select g, g from generate_series(1, 4) g; insert into s values (1, 10), (2, 20); analyze o, s
+insert into o select g, g from generate_series(5, 3000) g; analyze o
+insert into log values (1, 0)
+B: begin; delete from log; update s set v = v + 1
+insert into log select id, x.v from o, lateral (select v from (select * from s order by id limit 1) y where y.v > -o.k offset 0) x
+B: commit
+select b, count(*) from log group by 1
+
+-- case: insert-waits-hashed
+create table o (id int primary key, k int); create table s (id int primary key, v int); create table log (a int primary key, b int)
+insert into o select g, g from generate_series(1, 4) g; insert into s values (1, 10), (2, 20); analyze o, s
+set enable_async_append = off
+K: alter table o set (distribute_by = id, partitions = 2)
+insert into o select g, g from generate_series(5, 3000) g; analyze o
+insert into log values (1, 0)
+B: begin; delete from log; update s set v = v + 1
+insert into log select id, (10 + 0 * k in (select v from s))::int from o
+B: commit
+select b, count(*) from log group by 1
+
+-- case: self-hashed-rr
+create table o (id int primary key, k int); create table s (id int primary key, v int); create table log (a int primary key, b int)
+insert into o select g, g from generate_series(1, 4) g; insert into s values (1, 10), (2, 20); analyze o, s
+K: alter table o set (distribute_by = id, partitions = 2)
+insert into o select g, g from generate_series(5, 3000) g; analyze o
+begin isolation level repeatable read
+delete from o where k + 1 not in (select k from o where k % 3 > 0)
+select count(*), sum(k) from o
+rollback
+begin isolation level repeatable read
+insert into o select id + 5000, k from o where k + 1 not in (select k * 2 from o)
+select count(*), sum(k) from o
+rollback
+begin isolation level repeatable read
+update o set k = k + (select count(*) from o x where o.id % 100 = 0)
+select count(*), sum(k) from o
+rollback
