@@ -5,6 +5,7 @@ import { executedGtids } from '../../../../base/engines/mysql/replication/gtid.t
 import { filesOfTables, holdStill } from '../../../../base/engines/mysql/table-copies.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { chooseSource } from '../../../../control/missions/nodes/clone-source.ts';
+import { awaitReplicas } from './await-replicas.ts';
 import { prepareReceivers, fileOf, keyAt, onceAt, requireGtids } from './define-copies.ts';
 import { sharingBeforeImage, shardsOf, type Move } from './move.ts';
 import type { Copied } from './prepared.ts';
@@ -32,12 +33,12 @@ const Slowness = Type.Object({ lagMs: Type.Number() });
  */
 export async function copyFiles(context: Context, move: Move): Promise<CopiedFiles> {
   await awaitStoppedNodes(context, move);
-  const stuck = await prepareReceivers(context, move);
+  await prepareReceivers(context, move);
   const share = (): void => void context.share(sharingBeforeImage(move.prepared));
   try {
     // The locks would hold up a running clone of the replica. Later clones avoid it.
     await untilAlone(context);
-    return await lockAndCopy(context, move, { stuck, onLocked: share });
+    return await lockAndCopy(context, move, share);
   } finally {
     share();
   }
@@ -58,16 +59,12 @@ async function awaitStoppedNodes(context: Context, move: Move): Promise<void> {
   }
 }
 
-interface Copying {
-  /** They get no files. Their rebuild lets the copy begin again. */
-  readonly stuck: readonly StorageNode[];
-  readonly onLocked: () => void;
-}
-
-async function lockAndCopy(context: Context, move: Move, { stuck, onLocked }: Copying): Promise<CopiedFiles> {
+async function lockAndCopy(context: Context, move: Move, onLocked: () => void): Promise<CopiedFiles> {
   const { services, signal } = context;
   const { prepared } = move;
   const { source, target } = await shardsOf(context, move);
+  // Asked again, now that no repair runs. These nodes get no files, and their rebuild lets the copy begin again.
+  const stuck = await awaitReplicas(context, target);
   const written = await source.access.mysql(source.primary, signal, executedGtids);
   const wish = { except: [], allowPrimary: source.cluster.haMode === 'no_rep', maximumDelay };
   const from = await chooseSource(source, wish, signal);

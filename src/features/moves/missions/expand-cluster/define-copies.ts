@@ -1,7 +1,7 @@
 import type { ExpandPrepared } from '../../../../control/catalog/moves/move-plan.ts';
 import { recordMove, setMoveStage } from '../../catalog/table-moves.ts';
 import { runOperation } from '../../../../base/client/agent-operation.ts';
-import { colonAddress, isInUse, type HostPort, type StorageNode } from '../../../../base/core/model.ts';
+import { colonAddress, isInUse, type HostPort } from '../../../../base/core/model.ts';
 import { atTable } from '../../../../base/engines/mysql/at-table.ts';
 import { waitForGtids } from '../../../../base/engines/mysql/replication/gtid.ts';
 import {
@@ -135,16 +135,13 @@ export async function makeCopies(context: Context, move: Move, way: Way['kind'])
   if (way === 'physical') await prepareReceivers(context, move);
 }
 
-/**
- * Afterwards every running node of the new shard has the empty copies and the placeholder. Can be repeated.
- * @returns the exceptions, which need a rebuild
- */
-export async function prepareReceivers(context: Context, move: Move): Promise<readonly StorageNode[]> {
+/** Afterwards every node of the new shard that replicates has the empty copies and the placeholder. Can be repeated. */
+export async function prepareReceivers(context: Context, move: Move): Promise<void> {
   const { target } = await shardsOf(context, move);
   await target.access.mysql(target.primary, context.signal, (session) =>
     session.query(`CREATE TABLE IF NOT EXISTS ${quoteTable(placeholderOf(move))} (nothing int PRIMARY KEY)`),
   );
-  return awaitReplicas(context, target);
+  await awaitReplicas(context, target);
 }
 
 /** Records the move for consoles, and ends earlier ways back of its tables. */
