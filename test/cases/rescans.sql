@@ -117,3 +117,48 @@ begin isolation level repeatable read
 update o set k = k + (select count(*) from o x where o.id % 100 = 0)
 select count(*), sum(k) from o
 rollback
+
+-- case: a-locking-cursor-after-a-distribution
+begin
+create table s (id int primary key, k int, n int); insert into s select g, g, 0 from generate_series(1, 6) g
+K: alter table s set (distribute_by = id, partitions = 2)
+declare c cursor for select id from s order by id for update; fetch c
+update s set n = 1 where id = 1
+fetch all c
+commit
+
+-- case: an-update-meets-its-own-rows-again
+create table o (k int, tag text); create table s (id int primary key, k int, n int, tag text); create index on s (k); insert into o values (1, 'A'), (1, 'B'), (1, 'C'); insert into s select g, case when g <= 3 then 1 else g end, 0, chr(96 + least(g, 26)) from generate_series(1, 5000) g; analyze o, s
+create function h(i int) returns int language sql as 'insert into s values (-i, -1, 0) on conflict do nothing; select 1'
+begin isolation level repeatable read
+update s set n = h(s.id) from o where s.k = o.k and s.tag ilike o.tag
+select count(*), sum(n), sum(k) from s; commit
+
+-- case: a-function-updates-the-next-row-of-a-join
+create table o (id int primary key); create table s (id int primary key, k int, n int); create index on s (k); insert into o select generate_series(1, 30); insert into s select g, g, 0 from generate_series(1, 20000) g; analyze o, s
+create function nx(i int) returns int language sql as 'update s set n = 7 where id = i + 1; select 1'
+begin isolation level repeatable read
+update s set n = nx(s.id) from o where s.k = o.id
+rollback
+
+-- case: returning-hashed-per-partition
+create table s (v int); insert into s values (10); create table log (a int primary key, b int) partition by range (a); create table log1 partition of log for values from (0) to (2000); create table log2 partition of log for values from (2000) to (9000); insert into log values (1, 0)
+B: begin; delete from log; update s set v = 11
+with i as (insert into log select g, 10 from generate_series(1, 3000) g returning b in (select v from s) t) select t, count(*) from i group by 1
+B: commit
+
+-- case: policy-hashed-per-partition
+create table s (v int); insert into s values (10); create table log (a int primary key, b int) partition by range (a); create table log1 partition of log for values from (0) to (2000); create table log2 partition of log for values from (2000) to (9000); insert into log values (1, 0)
+alter table log enable row level security, force row level security; create policy p on log using (true) with check (b in (select v from s))
+B: begin; delete from log; update s set v = 11
+insert into log select g, 10 from generate_series(1, 3000) g
+B: commit
+select count(*) from log
+
+-- case: a-volatile-limit-sorts-again
+create table s (v int); insert into s values (10), (20), (30), (40); create table log (a int primary key, b int); insert into log values (1, 0); create sequence q
+set enable_hashjoin = off; set enable_mergejoin = off; set enable_material = off; set enable_memoize = off
+B: begin; delete from log; update s set v = v + 1
+insert into log select g, v from generate_series(1, 3000) g left join (select v from s order by md5((v / 10)::text) limit 1 + nextval('q') % 2) x on g % 2 = 0 and v < 0 or g % 2 = 0 and v / 10 = 4
+B: commit
+select b, count(*) from log group by 1

@@ -4,6 +4,8 @@
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
+#include "utils/rel.h"
 
 #include "read/joins/rescans.h"
 #include "read/scan.h"
@@ -20,7 +22,7 @@ typedef struct Walk
 	Findings *findings;
 	const PlanState *parent; /* NULL at the top of a plan */
 	bool repeats;			 /* the parent, or the plan */
-	bool bound_varies;		 /* a LIMIT above has such a value, and a Sort then sorts again */
+	bool bound_varies;		 /* from run to run in a LIMIT above, so that a Sort sorts again */
 } Walk;
 
 Bitmapset *
@@ -81,6 +83,16 @@ varies(const Plan *plan, const Findings *findings)
 	return !bms_is_subset(plan->extParam, findings->steady);
 }
 
+static bool
+has_varying_bound(const Plan *plan, const Findings *findings)
+{
+	const Limit *limit = (const Limit *) plan;
+
+	return IsA(plan, Limit) &&
+		   (varies(plan, findings) ||
+			contain_volatile_functions((Node *) list_make2(limit->limitCount, limit->limitOffset)));
+}
+
 /* Follows ExecReScanMaterial() and ExecReScanSort(). A hash table is built again if it has spilled to disk. */
 static bool
 keeps_rows_of(const PlanState *child, const Walk *above)
@@ -106,6 +118,15 @@ runs_again(const PlanState *node, const Walk *above)
 	return above->repeats && !keeps_rows_of(node, above);
 }
 
+/* It prepares RETURNING and the policies again when it first comes to a partition. */
+static bool
+routes_rows(const PlanState *node)
+{
+	return IsA(node, ModifyTableState) &&
+		   ((const ModifyTableState *) node)->rootResultRelInfo->ri_RelationDesc->rd_rel->relkind ==
+			   RELKIND_PARTITIONED_TABLE;
+}
+
 /* Each expression builds its own hash table of a subplan, as in the filter of each partition. */
 static void
 note_subplans(const PlanState *node, Findings *findings)
@@ -116,7 +137,7 @@ note_subplans(const PlanState *node, Findings *findings)
 	{
 		const SubPlan *subplan = lfirst_node(SubPlanState, cell)->subplan;
 
-		if (!subplan->useHashTable || bms_is_member(subplan->plan_id, findings->used))
+		if (!subplan->useHashTable || bms_is_member(subplan->plan_id, findings->used) || routes_rows(node))
 			findings->rerun = bms_add_member(findings->rerun, subplan->plan_id);
 		findings->used = bms_add_member(findings->used, subplan->plan_id);
 	}
@@ -145,7 +166,7 @@ walk(PlanState *node, void *context)
 		(is_subplan_in(above->parent->initPlan, node) || is_subplan_in(above->parent->subPlan, node)))
 		return false;
 	own = (Walk){above->findings, node, runs_again(node, above),
-				 above->bound_varies || (IsA(node, LimitState) && varies(node->plan, above->findings))};
+				 above->bound_varies || has_varying_bound(node->plan, above->findings)};
 	note_subplans(node, own.findings);
 	if (scan != NULL)
 		scan->repeats |= own.repeats;

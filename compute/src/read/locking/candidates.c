@@ -122,18 +122,21 @@ key_of(const KlusterCandidates *candidates, TupleTableSlot *slot)
 }
 
 /*
- * A scan that locks cannot read outside of its transaction if it needs the snapshot or earlier changes. Most such scans never come to
- * the rows that later commands write, so only these rows are refused.
+ * A scan that locks cannot run again outside of its transaction if it needs the snapshot or earlier changes. Most such scans never come
+ * to the rows that later commands write, so only these rows are refused. UPDATE and DELETE know the updated ones (inner_changes.h).
  */
 static void
 refuse_later_row(const KlusterCandidates *candidates, const KlusterFoundRow *row)
 {
-	Oid relid = candidates->locker->relid;
+	const KlusterRowLocker *locker = candidates->locker;
 	CommandId command = candidates->scan->node->ss.ps.state->es_snapshot->curcid;
 
-	if (kluster_is_changed_since(relid, command + 1) && row->version == kluster_own_version() &&
-		(row->birth > candidates->last_birth || !kluster_is_changed_before(relid, command)))
-		kluster_refuse_own_changes(relid);
+	if (!candidates->scan->repeats || !kluster_is_changed_since(locker->relid, command + 1) ||
+		row->version != kluster_own_version())
+		return;
+	if (row->birth > candidates->last_birth ||
+		(!locker->is_for_change && !kluster_is_changed_before(locker->relid, command)))
+		kluster_refuse_own_changes(locker->relid);
 }
 
 void
