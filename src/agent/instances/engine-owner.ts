@@ -11,6 +11,7 @@ import {
   sendSignal,
   type ProcessIdentity,
 } from '../../base/system/process-identity.ts';
+import { isOwned, removeDirectories, type OwnedDirectories } from './instance-directories.ts';
 
 const endMs = 5_000;
 const pollMs = 20;
@@ -31,6 +32,18 @@ async function ownerOf(directory: string, user: EngineUser): Promise<number> {
  */
 export async function engineProcesses(engine: EngineInstance): Promise<readonly ProcessIdentity[]> {
   return findByArgument(engine.mark, await ownerOf(engine.datadir, engine.user));
+}
+
+/**
+ * Removes the directories of an instance whose process has ended, and whatever it has left running there.
+ * @returns directories with its names that it did not create; they and their processes are left alone
+ */
+export async function removeData(
+  engine: EngineInstance,
+  owned: OwnedDirectories,
+): Promise<readonly string[]> {
+  if (await isOwned(engine.datadir, owned)) await engine.endOrphans?.();
+  return removeDirectories(owned);
 }
 
 /**

@@ -36,6 +36,9 @@ function privateName(directory: string, token: string): string {
   return join(dirname(directory), `.${basename(directory)}.${token}`);
 }
 
+export const isOwned = async (directory: string, { token }: OwnedDirectories): Promise<boolean> =>
+  (await readMarker(directory)) === token;
+
 /** @throws KlusterError instance_conflict when a directory has no marker or the marker of another instance */
 export async function assertOwned({ directories, instanceId, token }: OwnedDirectories): Promise<void> {
   for (const directory of directories.filter((path) => !isTemporary(path))) {

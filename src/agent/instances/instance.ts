@@ -11,13 +11,13 @@ import { SerialQueue } from '../../base/core/serial-queue.ts';
 import type { DataCopies, EngineInstance } from '../../base/engines/engine.ts';
 import { processTree } from '../../base/system/process-identity.ts';
 import { whenNotBusy } from '../cgroup/files.ts';
-import { engineProcesses } from './engine-owner.ts';
+import { engineProcesses, removeData } from './engine-owner.ts';
 import { capabilityOf } from './engines.ts';
 import type { ProcessExit } from '../../base/engines/engine-process.ts';
 import { afterEnd } from './shut-down.ts';
 import { EngineRun } from './engine-run.ts';
 import { applyCpuLimit, changeCpuLimit } from '../cgroup/apply-limit.ts';
-import { makeDirectories, removeDirectories, type OwnedDirectories } from './instance-directories.ts';
+import { makeDirectories, type OwnedDirectories } from './instance-directories.ts';
 import type { InstanceRecord } from '../instance-record.ts';
 import type { InstanceOptions } from './instance-options.ts';
 import { pin, pinToData, pinWithoutData, repin } from './instance-version.ts';
@@ -146,7 +146,7 @@ export class Instance {
         await this.#keeper.save();
         if (cleanFirst) {
           await this.#end('immediate');
-          await removeDirectories(this.owned);
+          await removeData(this.#options.engine, this.owned);
         }
         await this.#make(signal);
         return this.view();
@@ -206,7 +206,7 @@ export class Instance {
     await this.#keeper.save();
     await this.#end('immediate');
     this.#signs.leaveDisks();
-    await removeDirectories(this.owned);
+    await removeData(this.#options.engine, this.owned);
     await this.#make(this.#starting.signal, fill);
   }
 
@@ -362,7 +362,7 @@ export class Instance {
     await this.#end('immediate');
     if (cgroup !== null) await whenNotBusy(() => cgroup.remove(record.instanceId));
     this.#signs.leaveDisks();
-    const foreign = await removeDirectories(this.owned);
+    const foreign = await removeData(this.#options.engine, this.owned);
     if (foreign.length > 0)
       logger.warn(
         { instance: record.instanceId, foreign },

@@ -14,10 +14,9 @@ import type { EngineInstance } from '../../base/engines/engine.ts';
 import { engineKinds } from '../../base/engines/registry.ts';
 import { lockFile } from '../../base/system/file-lock.ts';
 import type { ProcessIdentity } from '../../base/system/process-identity.ts';
-import { engineProcesses } from './engine-owner.ts';
+import { engineProcesses, removeData } from './engine-owner.ts';
 import { Engines } from './engines.ts';
 import { pinOf } from './instance-version.ts';
-import { removeDirectories } from './instance-directories.ts';
 import { whileWorking } from '../../base/system/file-work.ts';
 
 export interface ShutDownOptions {
@@ -118,6 +117,7 @@ async function endProcesses({ record, engine, processes }: Found, inOrder: boole
       process.release();
     }
   }
+  await engine.endOrphans?.();
 }
 
 async function endsWithin(process: EngineProcess, milliseconds: number): Promise<boolean> {
@@ -134,7 +134,7 @@ async function removeAll(found: readonly Found[], store: RecordStore): Promise<r
         tokened(cgroup, token).remove(instanceId);
       });
     }
-    foreign.push(...(await removeDirectories({ instanceId, token, directories: engine.directories })));
+    foreign.push(...(await removeData(engine, { instanceId, token, directories: engine.directories })));
     await store.delete(instanceId);
   }
   return foreign;
@@ -166,11 +166,12 @@ interface Ended {
 /** Never fails, e.g. on a full disk: the next start then treats the data as after a failure of the machine. */
 export async function afterEnd({ engine, logger }: Ended): Promise<void> {
   try {
+    await engine.endOrphans?.();
     await engine.afterEnd?.();
   } catch (error) {
     logger.warn(
       { datadir: engine.datadir, reason: errorText(error) },
-      'the files of an ended server are not synced',
+      'an ended server has left processes, or its files are not synced',
     );
   }
 }

@@ -325,6 +325,11 @@ export interface EngineInstance extends EngineCapabilities {
   configure(): Promise<void>;
   /** Called when the agent has seen the process end, before the next start. Not called if the data will be deleted. */
   afterEnd?(): Promise<void>;
+  /**
+   * Kills the children that have outlived the process. Called only while it does not run.
+   * @throws KlusterError instance_start_failed if they do not end
+   */
+  endOrphans?(): Promise<void>;
   /** @throws KlusterError engine_missing */
   command(): Promise<EngineCommand>;
   /** Returns when the engine accepts clients; throws before. Waits about a second at most. */

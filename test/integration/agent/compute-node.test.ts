@@ -1,9 +1,12 @@
-import { readdir } from 'node:fs/promises';
+import { spawn } from 'node:child_process';
+import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Agent } from '../../../src/agent/agent.ts';
 import type { AgentClient } from '../../../src/base/client/agent.ts';
+import { markerFile } from '../../../src/agent/instances/instance-directories.ts';
 import { instanceId } from '../../../src/base/core/ids.ts';
+import { identityOf } from '../../../src/base/system/process-identity.ts';
 import { startAgent } from '../../../src/main/agent.ts';
 import {
   accountFor,
@@ -94,6 +97,36 @@ test('stopping at once leaves no process behind', async () => {
   expect(parents.filter((name) => name !== '')).toEqual([]);
   expect(pid).not.toBeNull();
   await client.start(id);
+});
+
+/** Stands for a child that the postmaster has started during a kill, and that waits for a lock of a killed process. */
+async function orphanIn(datadir: string): Promise<number> {
+  const { uid, gid } = await stat(datadir);
+  const orphan = spawn('sleep', ['600'], { cwd: join(datadir, 'data'), uid, gid, stdio: 'ignore' });
+  onTestFinished(() => void orphan.kill('SIGKILL'));
+  return orphan.pid ?? expect.fail('no process');
+}
+
+test('a child that outlives the postmaster ends with a stop, and with the removal', async () => {
+  const second = instanceId('compute-2');
+  const { datadir } = await client.create(second, postgresSpec({ hostaddr, port: 22_120, directory }));
+  const atStop = await orphanIn(datadir);
+  await client.stop(second, 'immediate');
+  expect(identityOf(atStop)).toBeNull();
+  const atRemoval = await orphanIn(datadir);
+  await client.remove(second);
+  expect(identityOf(atRemoval)).toBeNull();
+});
+
+test('a removal ends no process in a directory that is not its own', async () => {
+  const second = instanceId('compute-2');
+  const { datadir } = await client.create(second, postgresSpec({ hostaddr, port: 22_120, directory }));
+  await client.stop(second, 'immediate');
+  await rm(join(datadir, markerFile));
+  const foreign = await orphanIn(datadir);
+  await client.remove(second);
+  expect(identityOf(foreign)).not.toBeNull();
+  await rm(datadir, { recursive: true });
 });
 
 test('removing leaves nothing', async () => {

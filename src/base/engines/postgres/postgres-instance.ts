@@ -160,9 +160,18 @@ export class PostgresInstance implements EngineInstance {
    */
   async #clearAfterCrash(): Promise<void> {
     const { data, sockets } = this.#layout;
-    await this.#endProcessesIn(await realpath(data));
+    await this.endOrphans();
     const socket = join(sockets, `.s.PGSQL.${String(this.#input.spec.port)}`);
     await removeFiles([join(data, 'postmaster.pid'), socket, `${socket}.lock`]);
+  }
+
+  /**
+   * A child does not notice the end of the postmaster while it computes, and waits for ever for a lock of a killed
+   * process. It keeps its sessions in the shards meanwhile.
+   */
+  async endOrphans(): Promise<void> {
+    const directory = await unlessMissing(realpath(this.#layout.data));
+    if (directory !== undefined) await this.#endProcessesIn(directory);
   }
 
   async #endProcessesIn(directory: string): Promise<void> {
