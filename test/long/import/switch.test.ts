@@ -328,9 +328,6 @@ describe('the cut-over', () => {
 
   it('succeeds while writers queue for a row that they have locked first', async () => {
     const { sides, old } = await pair('', insert);
-    // Beside such writers, the triggers get their lock only by chance. They stay after an attempt that has failed.
-    const arrived = (): Promise<void> => Promise.reject(new Error('not yet'));
-    await expect(cutOver(sides, { ...steps, arrived }, signal)).rejects.toThrow('not yet');
     const hot = 'BEGIN; SELECT FROM log FOR UPDATE; SELECT pg_sleep(0.005); UPDATE log SET n = 1; COMMIT';
     const state = { isOver: false };
     const writers = [hot, hot, 'UPDATE log SET n = 2', 'UPDATE log SET n = 3'].map(async (statement) => {

@@ -72,6 +72,13 @@ export async function unguardedTables(
 }
 
 /**
+ * The lock of a trigger lets `FOR UPDATE` pass, and then holds the change of that row, for which other writers may wait: only
+ * `deadlock_timeout` ends this. The stronger lock holds such a transaction before its row, but also waits for those that
+ * only lock rows. So the attempts take turns.
+ */
+const lockModeOf = (attempt: number): string => (attempt % 2 === 0 ? 'EXCLUSIVE' : 'SHARE ROW EXCLUSIVE');
+
+/**
  * The first lock holds no reader or writer. It waits long enough for PostgreSQL to cancel an autovacuum.
  * @returns false if the table is in use
  */
@@ -79,15 +86,17 @@ async function changeTable(
   session: SqlSession,
   table: string,
   statements: string,
-  waitMs: number,
+  attempt: number,
 ): Promise<boolean> {
+  const waitMs = Math.min(lockMs.first * attempt, lockMs.longest);
   try {
     await session.query(
       `BEGIN; SET LOCAL synchronous_commit = off;
        SELECT set_config('lock_timeout', (LEAST(setting::int, 10000) + 1000)::text, true)
          FROM pg_settings WHERE name = 'deadlock_timeout';
        LOCK TABLE ONLY ${table} IN SHARE UPDATE EXCLUSIVE MODE;
-       SET LOCAL lock_timeout = ${String(waitMs)}; ${statements}; COMMIT`,
+       SET LOCAL lock_timeout = ${String(waitMs)};
+       LOCK TABLE ONLY ${table} IN ${lockModeOf(attempt)} MODE; ${statements}; COMMIT`,
     );
     return true;
   } catch (error) {
@@ -105,10 +114,7 @@ async function changeTables(
   attempt: number,
 ): Promise<void> {
   for (const table of tables) {
-    if (
-      await changeTable(session, table, statementsOf(table), Math.min(lockMs.first * attempt, lockMs.longest))
-    )
-      continue;
+    if (await changeTable(session, table, statementsOf(table), attempt)) continue;
     const users = await session.rows(
       `SELECT DISTINCT ${holderText} AS what FROM pg_locks AS held
         WHERE relation = $1::regclass AND granted
