@@ -164,8 +164,8 @@ begin_query(EState *estate, bool is_cursor)
 		locks |= !bms_is_empty(scan->node->ss.ps.plan->allParam) &&
 				 (estate->es_plannedstmt->hasModifyingCTE ||
 				  kluster_has_waiting_mark(estate->es_plannedstmt->rowMarks));
-		/* For a row that has changed, PostgreSQL runs the subqueries in its conditions again, with the same snapshot. */
-		checks_again |= scan->candidates != NULL && scan->node->ss.ps.subPlan != NIL;
+		/* For a row that has changed, PostgreSQL runs the subqueries of all nodes again, with the same snapshot. */
+		checks_again |= scan->candidates != NULL && scan->is_beside_subplans;
 	}
 	if ((list_length(scans) == 1 && !repeats && !is_cursor && !has_portions(scans)) ||
 		kluster_needs_newest_rows(estate))
@@ -249,6 +249,8 @@ kluster_scan_connection(KlusterScan *scan, KlusterAccess access)
 	KlusterConnection *connection = connection_of(scan, access);
 
 	kluster_charge(connection, scan->meter);
+	if (scan->candidates != NULL)
+		kluster_note_sent_candidates(scan->candidates);
 	return connection;
 }
 

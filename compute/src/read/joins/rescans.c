@@ -179,6 +179,7 @@ kluster_find_rescans(const QueryDesc *query)
 	EState *estate = query->estate;
 	MemoryContext caller = MemoryContextSwitchTo(estate->es_query_cxt);
 	Findings findings = {.steady = steady_parameters_of(query->plannedstmt)};
+	ListCell *cell;
 
 	(void) walk(query->planstate, &(Walk){&findings});
 	/* A subplan is planned before its users, so these come first. */
@@ -190,5 +191,7 @@ kluster_find_rescans(const QueryDesc *query)
 			(void) walk(top, &(Walk){&findings, NULL,
 									 bms_is_member(number, findings.rerun) || varies(top->plan, &findings)});
 	}
+	foreach(cell, findings.used == NULL ? NIL : kluster_scans_of(estate))
+		((KlusterScan *) lfirst(cell))->is_beside_subplans = true;
 	MemoryContextSwitchTo(caller);
 }

@@ -54,6 +54,7 @@ kluster_begin_candidates(KlusterScan *scan, const List *plan)
 									  .locker = locker,
 									  .flags = intVal(list_nth(plan, KLUSTER_LOCK_FLAGS)),
 									  .last_birth = kluster_new_birth(),
+									  .rebirths = kluster_rebirths(),
 									  .store = kluster_begin_found_store(scan->owner)};
 	candidates->context =
 		AllocSetContextCreate(CurrentMemoryContext, "kluster locked rows", ALLOCSET_DEFAULT_SIZES);
@@ -121,22 +122,38 @@ key_of(const KlusterCandidates *candidates, TupleTableSlot *slot)
 	return key.data;
 }
 
+void
+kluster_note_sent_candidates(KlusterCandidates *candidates)
+{
+	CommandId command = candidates->scan->node->ss.ps.state->es_snapshot->curcid;
+
+	candidates->follows_own |= kluster_is_changed_since(candidates->locker->relid, command);
+	candidates->follows_later |= kluster_is_changed_since(candidates->locker->relid, command + 1);
+}
+
+/* For a row of this transaction. UPDATE and DELETE know the updated ones, but only by their old keys (inner_changes.h). */
+static bool
+is_later_row(const KlusterCandidates *candidates, const KlusterFoundRow *row)
+{
+	const KlusterRowLocker *locker = candidates->locker;
+	CommandId command = candidates->scan->node->ss.ps.state->es_snapshot->curcid;
+	bool is_new = row->birth > candidates->last_birth;
+
+	if (!candidates->follows_later)
+		return is_new && !locker->is_for_change;
+	return is_new || (row->birth < 0 && kluster_rebirths() != candidates->rebirths) ||
+		   (!locker->is_for_change && !kluster_is_changed_before(locker->relid, command));
+}
+
 /*
- * A scan that locks cannot run again outside of its transaction if it needs the snapshot or earlier changes. Most such scans never come
- * to the rows that later commands write, so only these rows are refused. UPDATE and DELETE know the updated ones (inner_changes.h).
+ * A scan that locks cannot be sent outside of its transaction if it needs the snapshot or earlier changes. Most such scans never come
+ * to the rows that were written since their statement began, so only these rows are refused.
  */
 static void
 refuse_later_row(const KlusterCandidates *candidates, const KlusterFoundRow *row)
 {
-	const KlusterRowLocker *locker = candidates->locker;
-	CommandId command = candidates->scan->node->ss.ps.state->es_snapshot->curcid;
-
-	if (!candidates->scan->repeats || !kluster_is_changed_since(locker->relid, command + 1) ||
-		row->version != kluster_own_version())
-		return;
-	if (row->birth > candidates->last_birth ||
-		(!locker->is_for_change && !kluster_is_changed_before(locker->relid, command)))
-		kluster_refuse_own_changes(locker->relid);
+	if (candidates->follows_own && row->version == kluster_own_version() && is_later_row(candidates, row))
+		kluster_refuse_own_changes(candidates->locker->relid);
 }
 
 void

@@ -18,10 +18,13 @@ typedef struct KlusterCandidates
 	KlusterRowLocker *locker;
 	int flags; /* KlusterLockFlags */
 	KlusterFoundStore *store;
-	int64 last_birth;	  /* of the rows that this transaction has inserted before the statement, at most */
-	HTAB *places;		  /* by the numbers of the rows, if these stay their ctids; otherwise NULL */
-	bool are_locked;	  /* by the statement of the scan */
-	bool has_attempt;	  /* its last field says so for each row ... */
+	int64 last_birth;	/* of the rows that this transaction has inserted before the statement, at most */
+	uint64 rebirths;	/* kluster_rebirths() before the statement */
+	bool follows_own;	/* the scan was sent after a change of its table by its own command or a later one */
+	bool follows_later; /* ... by a later one */
+	HTAB *places;		/* by the numbers of the rows, if these stay their ctids; otherwise NULL */
+	bool are_locked;	/* by the statement of the scan */
+	bool has_attempt;	/* its last field says so for each row ... */
 	uint64 first_attempt; /* ... and its round trip, if the branch had no locks before; otherwise 0 */
 	struct KlusterRowQueue *queue; /* lock_ahead.h; NULL: the scan does not lock ahead */
 
@@ -40,6 +43,9 @@ extern bool kluster_may_attempt(const KlusterCandidates *candidates);
 
 /* Its statement for that. Call it before the connection is requested. */
 extern const char *kluster_with_attempt(KlusterCandidates *candidates, const char *sql);
+
+/* Call it whenever the scan sends a statement. */
+extern void kluster_note_sent_candidates(KlusterCandidates *candidates);
 
 extern void kluster_note_candidate(KlusterCandidates *candidates, TupleTableSlot *slot, char **values,
 								   const unsigned long *lengths);

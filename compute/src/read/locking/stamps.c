@@ -14,6 +14,7 @@
 #include "table/layout/column_layout.h"
 
 static TransactionId own_version = InvalidTransactionId;
+static uint64 rebirths = 0;
 
 int64
 kluster_new_birth(void)
@@ -120,7 +121,14 @@ kluster_rebirth_text(const KlusterRowLocker *locker, const KlusterFoundRow *row)
 {
 	const char *birth = row == NULL ? KLUSTER_BIRTH : psprintf(INT64_FORMAT, row->birth);
 
+	rebirths++;
 	return psprintf("IF(%s < 0,%s + IF(%s %% %d = -1,%d,1),%s)", birth, birth, birth, KLUSTER_LINEAGE_SPAN,
 					1 - KLUSTER_LINEAGE_SPAN,
 					first_lineage(locker, birth, row == NULL ? locker->keys : kluster_key_parts(row->key)));
+}
+
+uint64
+kluster_rebirths(void)
+{
+	return rebirths;
 }

@@ -26,4 +26,7 @@ extern char *kluster_lineage_text(const KlusterRowLocker *locker, const KlusterF
 /* An expression for its birth after a change of a key. `row`: NULL for an UPDATE, in which it must be the first assignment. */
 extern char *kluster_rebirth_text(const KlusterRowLocker *locker, const KlusterFoundRow *row);
 
+/* Grows whenever this process prepares such a change. */
+extern uint64 kluster_rebirths(void);
+
 #endif
