@@ -326,6 +326,20 @@ describe('the cut-over', () => {
     expect(await first.accepting()).toEqual([refused, refused]);
   });
 
+  it('lets a transaction that has read a table write to it while the triggers are removed', async () => {
+    const { name, sides, old } = await pair();
+    await cutOver(sides, steps, signal);
+    const session = await old();
+    await session.query('BEGIN; SELECT FROM log');
+    const removal = sides.withSource(signal, (source) => removeSourceGate(source, name, signal));
+    // In one request, so that the change comes while the removal waits.
+    const afterWait = `DO $$ BEGIN
+      WHILE NOT EXISTS (SELECT FROM pg_locks WHERE relation = 'log'::regclass AND NOT granted) LOOP END LOOP;
+      ${insert}; END $$; COMMIT`;
+    expect(await stateOf(session, afterWait)).toBe('done');
+    await removal;
+  });
+
   it('succeeds while writers queue for a row that they have locked first', async () => {
     const { sides, old } = await pair('', insert);
     const hot = 'BEGIN; SELECT FROM log FOR UPDATE; SELECT pg_sleep(0.005); UPDATE log SET n = 1; COMMIT';

@@ -72,13 +72,6 @@ export async function unguardedTables(
 }
 
 /**
- * The lock of a trigger lets `FOR UPDATE` pass, and then holds the change of that row, for which other writers may wait: only
- * `deadlock_timeout` ends this. The stronger lock holds such a transaction before its row, but also waits for those that
- * only lock rows. So the attempts take turns.
- */
-const lockModeOf = (attempt: number): string => (attempt % 2 === 0 ? 'EXCLUSIVE' : 'SHARE ROW EXCLUSIVE');
-
-/**
  * The first lock holds no reader or writer. It waits long enough for PostgreSQL to cancel an autovacuum.
  * @returns false if the table is in use
  */
@@ -95,8 +88,7 @@ async function changeTable(
        SELECT set_config('lock_timeout', (LEAST(setting::int, 10000) + 1000)::text, true)
          FROM pg_settings WHERE name = 'deadlock_timeout';
        LOCK TABLE ONLY ${table} IN SHARE UPDATE EXCLUSIVE MODE;
-       SET LOCAL lock_timeout = ${String(waitMs)};
-       LOCK TABLE ONLY ${table} IN ${lockModeOf(attempt)} MODE; ${statements}; COMMIT`,
+       SET LOCAL lock_timeout = ${String(waitMs)}; ${statements}; COMMIT`,
     );
     return true;
   } catch (error) {
@@ -137,7 +129,17 @@ export async function guardTables(
   attempt: number,
 ): Promise<void> {
   const missing = await missingGuards(session, name, tables);
-  await changeTables(session, [...missing.keys()], (table) => missing.get(table) ?? '', attempt);
+  // The lock of a trigger lets FOR UPDATE pass, and then holds the change of that row, for which other writers may wait: only
+  // deadlock_timeout ends this. The stronger lock holds such a transaction before its row, but also waits for those that
+  // only lock rows. So the attempts take turns.
+  const lockOf = (table: string): string =>
+    attempt % 2 === 0 ? `LOCK TABLE ONLY ${table} IN EXCLUSIVE MODE;` : '';
+  await changeTables(
+    session,
+    [...missing.keys()],
+    (table) => `${lockOf(table)} ${missing.get(table) ?? ''}`,
+    attempt,
+  );
 }
 
 /**
