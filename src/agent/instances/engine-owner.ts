@@ -34,6 +34,10 @@ export async function engineProcesses(engine: EngineInstance): Promise<readonly 
   return findByArgument(engine.mark, await ownerOf(engine.datadir, engine.user));
 }
 
+export async function endOrphans(engine: EngineInstance, owned: OwnedDirectories): Promise<void> {
+  if (await isOwned(engine.datadir, owned)) await engine.endOrphans?.();
+}
+
 /**
  * Removes the directories of an instance whose process has ended, and whatever it has left running there.
  * @returns directories with its names that it did not create; they and their processes are left alone
@@ -42,7 +46,7 @@ export async function removeData(
   engine: EngineInstance,
   owned: OwnedDirectories,
 ): Promise<readonly string[]> {
-  if (await isOwned(engine.datadir, owned)) await engine.endOrphans?.();
+  await endOrphans(engine, owned);
   return removeDirectories(owned);
 }
 

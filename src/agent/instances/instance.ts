@@ -11,7 +11,7 @@ import { SerialQueue } from '../../base/core/serial-queue.ts';
 import type { DataCopies, EngineInstance } from '../../base/engines/engine.ts';
 import { processTree } from '../../base/system/process-identity.ts';
 import { whenNotBusy } from '../cgroup/files.ts';
-import { engineProcesses, removeData } from './engine-owner.ts';
+import { endOrphans, engineProcesses, removeData } from './engine-owner.ts';
 import { capabilityOf } from './engines.ts';
 import type { ProcessExit } from '../../base/engines/engine-process.ts';
 import { afterEnd } from './shut-down.ts';
@@ -444,7 +444,12 @@ export class Instance {
   async #end(mode: StopRequest['mode']): Promise<void> {
     this.#restarts.cancel();
     const run = this.#run;
-    if (run === null) return this.#afterEnd.then(() => this.#changed());
+    if (run === null) {
+      await this.#afterEnd;
+      // The process may have ended while no agent ran.
+      await endOrphans(this.#options.engine, this.owned);
+      return this.#changed();
+    }
     this.#stopping = true;
     this.#changed();
     try {

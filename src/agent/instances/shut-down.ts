@@ -14,8 +14,9 @@ import type { EngineInstance } from '../../base/engines/engine.ts';
 import { engineKinds } from '../../base/engines/registry.ts';
 import { lockFile } from '../../base/system/file-lock.ts';
 import type { ProcessIdentity } from '../../base/system/process-identity.ts';
-import { engineProcesses, removeData } from './engine-owner.ts';
+import { endOrphans, engineProcesses, removeData } from './engine-owner.ts';
 import { Engines } from './engines.ts';
+import type { OwnedDirectories } from './instance-directories.ts';
 import { pinOf } from './instance-version.ts';
 import { whileWorking } from '../../base/system/file-work.ts';
 
@@ -44,6 +45,12 @@ interface Found {
   readonly engine: EngineInstance;
   readonly processes: readonly ProcessIdentity[];
 }
+
+const ownedBy = ({ record: { instanceId, token }, engine }: Found): OwnedDirectories => ({
+  instanceId,
+  token,
+  directories: engine.directories,
+});
 
 /**
  * Ends the engine processes of a state directory without an agent. The desired states of the instances do not
@@ -82,6 +89,7 @@ export async function shutDownInstances(options: ShutDownOptions): Promise<ShutD
       const running = instances.filter(({ processes }) => processes.length > 0);
       const inOrder = await Promise.all(running.map(({ engine }) => endsInOrder(engine)));
       await Promise.all(running.map((one, index) => endProcesses(one, inOrder[index] === true)));
+      await Promise.all(instances.map((one) => endOrphans(one.engine, ownedBy(one))));
     }
     const foreign = remove ? await removeAll(found, store) : [];
     const stopped = found.filter(({ processes }) => processes.length > 0);
@@ -117,7 +125,6 @@ async function endProcesses({ record, engine, processes }: Found, inOrder: boole
       process.release();
     }
   }
-  await engine.endOrphans?.();
 }
 
 async function endsWithin(process: EngineProcess, milliseconds: number): Promise<boolean> {
@@ -127,14 +134,14 @@ async function endsWithin(process: EngineProcess, milliseconds: number): Promise
 async function removeAll(found: readonly Found[], store: RecordStore): Promise<readonly string[]> {
   const cgroup = detectCgroup();
   const foreign: string[] = [];
-  for (const { record, engine } of found) {
-    const { instanceId, token } = record;
+  for (const one of found) {
+    const { instanceId, token } = one.record;
     if (cgroup !== null) {
       await whenNotBusy(() => {
         tokened(cgroup, token).remove(instanceId);
       });
     }
-    foreign.push(...(await removeData(engine, { instanceId, token, directories: engine.directories })));
+    foreign.push(...(await removeData(one.engine, ownedBy(one))));
     await store.delete(instanceId);
   }
   return foreign;

@@ -326,7 +326,7 @@ export interface EngineInstance extends EngineCapabilities {
   /** Called when the agent has seen the process end, before the next start. Not called if the data will be deleted. */
   afterEnd?(): Promise<void>;
   /**
-   * Kills the children that have outlived the process. Called only while it does not run.
+   * Kills the children that have outlived a killed process. Does nothing while a server runs there, or after a shutdown.
    * @throws KlusterError instance_start_failed if they do not end
    */
   endOrphans?(): Promise<void>;

@@ -3,6 +3,7 @@ import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Agent } from '../../../src/agent/agent.ts';
+import { shutDownInstances } from '../../../src/agent/instances/shut-down.ts';
 import type { AgentClient } from '../../../src/base/client/agent.ts';
 import { markerFile } from '../../../src/agent/instances/instance-directories.ts';
 import { instanceId } from '../../../src/base/core/ids.ts';
@@ -113,9 +114,36 @@ test('a child that outlives the postmaster ends with a stop, and with the remova
   const atStop = await orphanIn(datadir);
   await client.stop(second, 'immediate');
   expect(identityOf(atStop)).toBeNull();
+  const whileStopped = await orphanIn(datadir);
+  await client.stop(second, 'immediate');
+  expect(identityOf(whileStopped)).toBeNull();
   const atRemoval = await orphanIn(datadir);
   await client.remove(second);
   expect(identityOf(atRemoval)).toBeNull();
+});
+
+test('a shutdown leaves the other processes in the directory, such as a shell', async () => {
+  const other = await orphanIn((await client.instance(id)).datadir);
+  await client.stop(id, 'fast');
+  expect(identityOf(other)).not.toBeNull();
+  await client.start(id);
+});
+
+test('the children of a postmaster that was killed without an agent end with its installation', async () => {
+  const home = await scratchDirectory();
+  const options = await agentOptions(home, { hostaddr, port: 0 });
+  const ending = await startAgent(options);
+  const down = (remove: boolean) => shutDownInstances({ ...options, localPassword: '', remove });
+  onTestFinished(async () => void (await ending.close().then(() => down(true))));
+  const spec = postgresSpec({ hostaddr, port: 22_120, directory: home });
+  const { datadir, pid } = await testClient(ending.address).create(id, spec);
+  const orphan = await orphanIn(datadir);
+  await ending.close();
+  const postmaster = pid ?? expect.fail('no process');
+  process.kill(postmaster, 'SIGKILL');
+  await expect.poll(() => identityOf(postmaster)).toBeNull();
+  await down(false);
+  expect(identityOf(orphan)).toBeNull();
 });
 
 test('a removal ends no process in a directory that is not its own', async () => {

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
@@ -14,7 +15,7 @@ import type { EngineUser, PostgresInstallation } from '../installation/installat
 import type { CertificateFiles } from '../machine-certificate.ts';
 import { hasStatementsLibrary, requireExtension } from '../installation/postgres-extension.ts';
 import { speaksTls } from '../installation/postgres-installation.ts';
-import { findByDirectory, sendSignal } from '../../system/process-identity.ts';
+import { findByDirectory, identityOf, sendSignal } from '../../system/process-identity.ts';
 import { withAgentSession } from './agent-session.ts';
 import { HealthProbe } from './health-probe.ts';
 import { sessionOptions } from './session-settings.ts';
@@ -160,18 +161,22 @@ export class PostgresInstance implements EngineInstance {
    */
   async #clearAfterCrash(): Promise<void> {
     const { data, sockets } = this.#layout;
-    await this.endOrphans();
+    await this.#endProcessesIn(await realpath(data));
     const socket = join(sockets, `.s.PGSQL.${String(this.#input.spec.port)}`);
     await removeFiles([join(data, 'postmaster.pid'), socket, `${socket}.lock`]);
   }
 
   /**
    * A child does not notice the end of the postmaster while it computes, and waits for ever for a lock of a killed
-   * process. It keeps its sessions in the shards meanwhile.
+   * process. It keeps its sessions in the shards meanwhile. A shutdown leaves neither children nor the lock file.
    */
   async endOrphans(): Promise<void> {
-    const directory = await unlessMissing(realpath(this.#layout.data));
-    if (directory !== undefined) await this.#endProcessesIn(directory);
+    const { data } = this.#layout;
+    const lock = join(data, 'postmaster.pid');
+    if (!existsSync(lock)) return;
+    // Negative for a server in single-user mode.
+    const pid = Math.abs(Number.parseInt((await readPlainFile(lock)) ?? '', 10));
+    if (pid > 0 && identityOf(pid) === null) await this.#endProcessesIn(await realpath(data));
   }
 
   async #endProcessesIn(directory: string): Promise<void> {
