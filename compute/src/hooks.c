@@ -78,6 +78,7 @@
 #include "large_objects/shown_objects.h"
 #include "manager_login.h"
 #include "read/calls.h"
+#include "read/consistent_read.h"
 #include "read/cursor.h"
 #include "read/expressions/risk.h"
 #include "read/expressions/term.h"
@@ -397,6 +398,7 @@ start_plan(QueryDesc *query, int flags)
 
 	/* After these two, whose scans have requests of their own. */
 	kluster_find_siblings(query);
+	kluster_begin_before_wait(query->estate);
 	kluster_start_writer(query, calls);
 	kluster_take_matched_rows(query, calls);
 	kluster_start_cursor(query, calls);

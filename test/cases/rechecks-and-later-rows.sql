@@ -16,6 +16,46 @@ update t set b = true from o where o.id = t.id and (t.n in (select v from s) or 
 B: commit
 select * from t
 
+-- case: upsert-assigns-a-subquery-after-a-wait
+create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze s, t
+B: begin; update t set n = n; update s set v = v + 1
+insert into t values (1, 0) on conflict (id) do update set n = (select v from s where s.id = excluded.id)
+B: commit
+select * from t
+
+-- case: upsert-tests-a-list-after-a-wait
+create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze s, t
+B: begin; update t set n = n; update s set v = v + 1
+insert into t values (1, 0), (2, 0) on conflict (id) do update set b = true where t.n in (select v from s)
+B: commit
+select * from t
+
+-- case: upsert-tests-exists-after-a-wait
+create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze s, t
+B: begin; update t set n = n; update s set v = v + 1
+insert into t values (1, 0) on conflict (id) do update set b = true where exists (select from s where s.id = t.id and s.v = t.n)
+B: commit
+select * from t
+
+-- case: upsert-returns-a-subquery-after-a-wait
+create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze s, t
+B: begin; update t set n = n; update s set v = v + 1
+insert into t values (1, 0) on conflict (id) do update set b = true returning (select v from s where s.id = t.id)
+B: commit
+select * from t
+
+-- case: insert-returns-a-subquery-after-a-wait
+create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze s, t
+B: begin; update s set v = v + 1; delete from t where id = 2
+insert into t values (2, 10) on conflict (id) do nothing returning n in (select v from s)
+B: commit
+select * from t
+
 -- case: recheck-of-a-value-above-a-join
 create table o (id int primary key); create table s (v int); create table t (id int primary key, n int, b bool)
 insert into o values (1), (2); insert into s values (10); insert into t values (1, 10, null), (2, 10, null); analyze o, s, t

@@ -123,7 +123,7 @@ reads_committed_tables(KlusterScan *scan)
 
 /* The shards on which the query needs snapshots; NIL if they would serve only one statement. By default, they do not keep it from the replica of one shard. */
 static List *
-shards_of(List *scans, bool is_cursor, bool checks_again)
+shards_of(List *scans, bool is_cursor, bool follows_wait)
 {
 	List *served = NIL;
 	List *shards = NIL;
@@ -136,7 +136,7 @@ shards_of(List *scans, bool is_cursor, bool checks_again)
 			shards =
 				list_append_unique_oid(shards, kluster_reading_shard(((KlusterScan *) lfirst(cell))->shard));
 		}
-	if (is_cursor || has_portions(served) || list_length(shards) != 1 || checks_again)
+	if (is_cursor || has_portions(served) || list_length(shards) != 1 || follows_wait)
 		return shards;
 	if (list_length(served) == 1 && !((KlusterScan *) linitial(served))->repeats)
 		return NIL;
@@ -149,7 +149,7 @@ begin_query(EState *estate, bool is_cursor)
 	List *scans = kluster_scans_of(estate);
 	bool repeats = false;
 	bool locks = false;
-	bool checks_again = false;
+	bool follows_wait = false;
 	List *shards;
 	ListCell *cell;
 
@@ -164,16 +164,15 @@ begin_query(EState *estate, bool is_cursor)
 		locks |= !bms_is_empty(scan->node->ss.ps.plan->allParam) &&
 				 (estate->es_plannedstmt->hasModifyingCTE ||
 				  kluster_has_waiting_mark(estate->es_plannedstmt->rowMarks));
-		/* For a row that has changed, PostgreSQL runs the subqueries of all nodes again, with the same snapshot. */
-		checks_again |= scan->candidates != NULL && scan->is_beside_subplans;
+		follows_wait |= scan->may_follow_wait;
 	}
-	if ((list_length(scans) == 1 && !repeats && !is_cursor && !has_portions(scans)) ||
+	if ((list_length(scans) == 1 && !repeats && !follows_wait && !is_cursor && !has_portions(scans)) ||
 		kluster_needs_newest_rows(estate))
 		return;
-	shards = shards_of(scans, is_cursor, checks_again);
+	shards = shards_of(scans, is_cursor, follows_wait);
 	if (shards == NIL)
 		return;
-	if (!only_reads(estate->es_plannedstmt) && (repeats || locks || checks_again || has_portions(scans)))
+	if (!only_reads(estate->es_plannedstmt) && (repeats || locks || follows_wait || has_portions(scans)))
 		kluster_take_statement_snapshots(shards, KLUSTER_READ_BESIDE_WRITES, before_end);
 	else
 		kluster_take_statement_snapshots(shards, is_cursor ? KLUSTER_READ_LATER : KLUSTER_READ_AT_ONCE,
@@ -185,6 +184,27 @@ static bool
 shares_snapshots(const EState *estate)
 {
 	return owner != NULL && owner->es_snapshot == estate->es_snapshot;
+}
+
+static void
+begin_query_of(const KlusterScan *scan)
+{
+	EState *estate = scan->node->ss.ps.state;
+
+	if (kluster_consistent_reads != KLUSTER_CONSISTENT_OFF && !scan->has_query_begun &&
+		!IsolationUsesXactSnapshot() && !shares_snapshots(estate))
+		begin_query(estate, false);
+}
+
+void
+kluster_begin_before_wait(EState *estate)
+{
+	const PlannedStmt *statement = estate->es_plannedstmt;
+	const List *scans =
+		statement->commandType == CMD_INSERT || statement->hasModifyingCTE ? kluster_scans_of(estate) : NIL;
+
+	if (scans != NIL && ((const KlusterScan *) linitial(scans))->may_follow_wait)
+		begin_query_of(linitial(scans));
 }
 
 /* NULL: the primary serves the read. The holder of an advisory lock expects the commits of the one before. */
@@ -226,9 +246,7 @@ connection_of(KlusterScan *scan, KlusterAccess access)
 	uint32 shard = kluster_reading_shard(scan->shard);
 	KlusterConnection *replica;
 
-	if (kluster_consistent_reads != KLUSTER_CONSISTENT_OFF && !scan->has_query_begun &&
-		!IsolationUsesXactSnapshot() && !shares_snapshots(estate))
-		begin_query(estate, false);
+	begin_query_of(scan);
 	if (needs_former_rows(scan, access))
 		kluster_refuse_committed_changes(shard, scan->relids, estate->es_snapshot->curcid);
 	if (access == KLUSTER_READ && shares_snapshots(estate) && kluster_snapshot_aside(shard) != NULL &&

@@ -9,6 +9,9 @@
 /* The connection for a scan. The first scan of a query takes the snapshots for all of them. */
 extern KlusterConnection *kluster_scan_connection(KlusterScan *scan, KlusterAccess access);
 
+/* For a query that has just started: an INSERT can wait for a row before its first scan runs. */
+extern void kluster_begin_before_wait(EState *estate);
+
 /*
  * A query that finds one row by a unique key of a partitioned table has read one moment. With another number, a row may have been on its
  * way to another shard. So such a query first runs without snapshots.

@@ -12,9 +12,11 @@
 
 typedef struct Findings
 {
-	Bitmapset *steady; /* parameters */
-	Bitmapset *used;   /* subplans in expressions, by their numbers */
-	Bitmapset *rerun;  /* those of them that run again even without parameters */
+	Bitmapset *steady;		/* parameters */
+	Bitmapset *used;		/* subplans in expressions, by their numbers */
+	Bitmapset *rerun;		/* those of them that run again even without parameters */
+	bool locks;				/* a scan finds rows that are locked later */
+	bool is_used_by_change; /* a subplan, as in ON CONFLICT or RETURNING */
 } Findings;
 
 typedef struct Walk
@@ -140,6 +142,7 @@ note_subplans(const PlanState *node, Findings *findings)
 		if (!subplan->useHashTable || bms_is_member(subplan->plan_id, findings->used) || routes_rows(node))
 			findings->rerun = bms_add_member(findings->rerun, subplan->plan_id);
 		findings->used = bms_add_member(findings->used, subplan->plan_id);
+		findings->is_used_by_change |= IsA(node, ModifyTableState);
 	}
 }
 
@@ -169,7 +172,10 @@ walk(PlanState *node, void *context)
 				 above->bound_varies || has_varying_bound(node->plan, above->findings)};
 	note_subplans(node, own.findings);
 	if (scan != NULL)
+	{
 		scan->repeats |= own.repeats;
+		own.findings->locks |= scan->candidates != NULL;
+	}
 	return planstate_tree_walker(node, walk, &own);
 }
 
@@ -191,7 +197,9 @@ kluster_find_rescans(const QueryDesc *query)
 			(void) walk(top, &(Walk){&findings, NULL,
 									 bms_is_member(number, findings.rerun) || varies(top->plan, &findings)});
 	}
-	foreach(cell, findings.used == NULL ? NIL : kluster_scans_of(estate))
-		((KlusterScan *) lfirst(cell))->is_beside_subplans = true;
+	/* For a row that has changed, PostgreSQL runs the subplans of all nodes again, with the same snapshot. */
+	if (findings.is_used_by_change || (findings.locks && findings.used != NULL))
+		foreach(cell, kluster_scans_of(estate))
+			((KlusterScan *) lfirst(cell))->may_follow_wait = true;
 	MemoryContextSwitchTo(caller);
 }

@@ -11,7 +11,7 @@
 
 #include "executor/execdesc.h"
 
-/* For a query whose nodes are ready. Sets `repeats` and `is_beside_subplans` of its scans. In doubt, a scan counts as repeated. */
+/* For a query whose nodes are ready. Sets `repeats` and `may_follow_wait` of its scans. In doubt, a scan counts as repeated. */
 extern void kluster_find_rescans(const QueryDesc *query);
 
 /* Has the scan a parameter whose value can change during the statement? */
