@@ -7,7 +7,8 @@ import type { CgroupDriver } from '../cgroup/driver.ts';
 import { engineProcesses, takeOver } from './engine-owner.ts';
 import { EngineProcess, type ProcessExit } from '../../base/engines/engine-process.ts';
 import { endsInOrder } from './shut-down.ts';
-import { restoreTemporary, type OwnedDirectories } from './instance-directories.ts';
+import { ownedBy, restoreTemporary, type OwnedDirectories } from './instance-directories.ts';
+import type { InstanceOptions } from './instance-options.ts';
 import { fileSize, logSince, errorLines } from './log-tail.ts';
 import { assertPortsFree } from '../../base/system/ports.ts';
 import { reportingFileWork, whileWorking } from '../../base/system/file-work.ts';
@@ -22,6 +23,13 @@ export interface RunInput {
   readonly engine: EngineInstance;
   /** Null if the instance has no limit; its processes are not moved then. */
   readonly cgroup: CgroupDriver | null;
+}
+
+/** @param warnings of the instance, by their subjects */
+export function runInputOf(options: InstanceOptions, warnings: ReadonlyMap<string, string>): RunInput {
+  const { engine, cgroup, record } = options;
+  const limited = record.cpuLimit !== null && !warnings.has('cgroup');
+  return { name: record.instanceId, owned: ownedBy(options), engine, cgroup: limited ? cgroup : null };
 }
 
 const probeIntervalMs = 20;

@@ -13,6 +13,7 @@ import type { EngineUser } from '../../base/engines/installation/installation.ts
 import { moveFile, readPlainFile } from '../../base/system/plain-file.ts';
 import { replaceFile } from '../../base/system/replace-file.ts';
 import { isTemporary } from '../../base/system/socket-path.ts';
+import type { InstanceOptions } from './instance-options.ts';
 
 /** A file in every directory of an instance, with the token of its record. */
 export const markerFile = '.kluster-instance';
@@ -23,6 +24,15 @@ export interface OwnedDirectories {
   /** A random token per instance. */
   readonly token: string;
 }
+
+export const ownedBy = ({
+  record,
+  engine,
+}: Pick<InstanceOptions, 'record' | 'engine'>): OwnedDirectories => ({
+  instanceId: record.instanceId,
+  directories: engine.directories,
+  token: record.token,
+});
 
 async function readMarker(directory: string): Promise<string | null> {
   return readPlainFile(join(directory, markerFile));

@@ -15,9 +15,9 @@ import { endOrphans, engineProcesses, removeData } from './engine-owner.ts';
 import { capabilityOf } from './engines.ts';
 import type { ProcessExit } from '../../base/engines/engine-process.ts';
 import { afterEnd } from './shut-down.ts';
-import { EngineRun } from './engine-run.ts';
+import { EngineRun, runInputOf } from './engine-run.ts';
 import { applyCpuLimit, changeCpuLimit } from '../cgroup/apply-limit.ts';
-import { makeDirectories, type OwnedDirectories } from './instance-directories.ts';
+import { makeDirectories, ownedBy, type OwnedDirectories } from './instance-directories.ts';
 import type { InstanceRecord } from '../instance-record.ts';
 import type { InstanceOptions } from './instance-options.ts';
 import { pin, pinToData, pinWithoutData, repin } from './instance-version.ts';
@@ -68,8 +68,7 @@ export class Instance {
   }
 
   get owned(): OwnedDirectories {
-    const { engine, record } = this.#options;
-    return { instanceId: record.instanceId, directories: engine.directories, token: record.token };
+    return ownedBy(this.#options);
   }
 
   /** True when the instance is completely removed. */
@@ -107,7 +106,8 @@ export class Instance {
     const [found, ...others] = await engineProcesses(engine);
     if (others.length > 0) logger.warn({ instance: record.instanceId, others }, 'more than one process');
     if (record.phase === 'created') this.#signs.watchDisks();
-    if (found !== undefined) this.#watch(await EngineRun.adopt(this.#runInput(), found));
+    if (found !== undefined)
+      this.#watch(await EngineRun.adopt(runInputOf(this.#options, this.#warnings), found));
   }
 
   /**
@@ -378,7 +378,7 @@ export class Instance {
     if (this.#run === null) {
       await this.#afterEnd;
       applyCpuLimit(this.#options.cgroup, this.#record, this.#warnings);
-      const run = await EngineRun.start(this.#runInput(), first);
+      const run = await EngineRun.start(runInputOf(this.#options, this.#warnings), first);
       // A package of the system may have been replaced by a newer patch release.
       pin(this.#record, this.#options.engine.version);
       this.#watch(run);
@@ -459,12 +459,6 @@ export class Instance {
       this.#stopping = false;
       this.#changed();
     }
-  }
-
-  #runInput() {
-    const { engine, cgroup, record } = this.#options;
-    const limited = this.#record.cpuLimit !== null && !this.#warnings.has('cgroup');
-    return { name: record.instanceId, owned: this.owned, engine, cgroup: limited ? cgroup : null };
   }
 
   #assertThere(): void {

@@ -16,7 +16,7 @@ import { lockFile } from '../../base/system/file-lock.ts';
 import type { ProcessIdentity } from '../../base/system/process-identity.ts';
 import { endOrphans, engineProcesses, removeData } from './engine-owner.ts';
 import { Engines } from './engines.ts';
-import type { OwnedDirectories } from './instance-directories.ts';
+import { ownedBy } from './instance-directories.ts';
 import { pinOf } from './instance-version.ts';
 import { whileWorking } from '../../base/system/file-work.ts';
 
@@ -45,12 +45,6 @@ interface Found {
   readonly engine: EngineInstance;
   readonly processes: readonly ProcessIdentity[];
 }
-
-const ownedBy = ({ record: { instanceId, token }, engine }: Found): OwnedDirectories => ({
-  instanceId,
-  token,
-  directories: engine.directories,
-});
 
 /**
  * Ends the engine processes of a state directory without an agent. The desired states of the instances do not

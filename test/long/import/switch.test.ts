@@ -1,8 +1,7 @@
-import { Client } from 'pg';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { Client } from 'pg';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { withPostgres } from '../../../src/base/engines/postgres/connection.ts';
 import { quoteText } from '../../../src/base/engines/postgres/quote.ts';
-import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import {
   closeCluster,
   openCluster,
@@ -23,6 +22,7 @@ import { readTables } from '../../../src/features/imports/engines/postgres/defin
 import { withSource } from '../../../src/features/imports/engines/postgres/source-connection.ts';
 import { patiently, valueOf } from '../../support/clusters/cluster-messages.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { connect, stateOf } from '../../support/import/client-sessions.ts';
 import { startSourceServer, type SourceServer } from '../../support/import/source-server.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
 import { startSecondComputeNode, type SecondComputeNode } from '../../support/second-compute-node.ts';
@@ -40,20 +40,6 @@ const steps = { arrived: nothing, unchanged: nothing, markStart: nothing, pauseM
 const impatient = { ...steps, pauseMs: 1000, patienceMs: 0 };
 const refused = '25006';
 const insert = 'INSERT INTO log DEFAULT VALUES';
-
-const stateOf = (session: Client, statement: string): Promise<unknown> =>
-  session.query(statement).then(
-    () => 'done',
-    (error: unknown) => (error instanceof Error && 'code' in error ? error.code : error),
-  );
-
-async function connect({ hostaddr: host, port, user, password, database }: SqlAddress): Promise<Client> {
-  const client = new Client({ host, port, user, password, database });
-  client.on('error', () => undefined);
-  await client.connect();
-  onTestFinished(() => client.end().catch(() => undefined));
-  return client;
-}
 
 /** A database with the same definitions on both sides. `ofSource`: more for the source. */
 async function pair(definitions = '', ofSource = '') {
