@@ -35,7 +35,8 @@ export async function engineProcesses(engine: EngineInstance): Promise<readonly 
 }
 
 export async function endOrphans(engine: EngineInstance, owned: OwnedDirectories): Promise<void> {
-  if (await isOwned(engine.datadir, owned)) await engine.endOrphans?.();
+  // Other engines must not need their disk to stop.
+  if (engine.endOrphans !== undefined && (await isOwned(engine.datadir, owned))) await engine.endOrphans();
 }
 
 /**
