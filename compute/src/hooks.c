@@ -371,7 +371,7 @@ start_plan(QueryDesc *query, int flags)
 
 	/* PostgreSQL prepares the functions of the query here, and access_object() counts them. */
 	calls = kluster_calls_since((KlusterCalls){0});
-	next_start(query, flags);
+	kluster_start_with_moment(query, flags, next_start);
 	kluster_count_late_calls(query->planstate);
 	calls = kluster_calls_since(calls);
 
@@ -398,7 +398,7 @@ start_plan(QueryDesc *query, int flags)
 
 	/* After these two, whose scans have requests of their own. */
 	kluster_find_siblings(query);
-	kluster_begin_before_wait(query->estate);
+	kluster_begin_moment(query->estate, calls);
 	kluster_start_writer(query, calls);
 	kluster_take_matched_rows(query, calls);
 	kluster_start_cursor(query, calls);
@@ -464,6 +464,7 @@ finish_query(QueryDesc *query, bool is_outermost)
 
 	/* Runs the actions of foreign keys and the AFTER triggers. These must see all changes, and must not catch their errors. */
 	next_finish(query);
+	kluster_finish_moment(query->estate);
 	kluster_track_finished(query, is_outermost);
 }
 

@@ -152,6 +152,15 @@ insert into s values (-1, 30, 0); update s set id = -2 where id = -1
 K: do $r$ begin execute 'move all c'; raise 'accepted'; exception when sqlstate '0A000' then null; end $r$
 select count(*), sum(id), sum(k) from s; rollback
 
+-- case: a-locking-scan-beside-new-keys-of-another-table
+create table j (id int primary key, u int unique, n int, p int); create index on j (p); create table o (id int primary key)
+insert into j select g, g, 0, g % 4 from generate_series(1, 40) g; insert into o values (0), (1), (2), (3); analyze j, o
+create table k (id int primary key, u int unique); insert into k values (1, 1)
+create function f(i int) returns int language plpgsql as $$ begin update j set n = 1 where id = i; update k set u = u + 1; return 1; end $$
+begin; update j set u = -u
+select sum(f(x.id)) from o, lateral (select id from j where p = o.id order by id for update) x
+select count(*), sum(id), sum(u), sum(n), sum(p) from j; commit
+
 -- case: a-locking-loop-over-rows-with-earlier-keys
 create table o (id int primary key); create table s (id int primary key, k int, n int, u int unique); create index on s (k)
 insert into o select generate_series(1, 1500); insert into s select g, g, 0, g from generate_series(1, 3000) g; analyze o, s

@@ -46,7 +46,7 @@ count_for_catalog(Datum argument, int catalog, uint32 hash)
 static void
 begin_counting(void)
 {
-	static const int catalogs[] = {FOREIGNTABLEREL, NAMESPACEOID, ENUMOID, TYPEOID};
+	static const int catalogs[] = {FOREIGNTABLEREL, NAMESPACEOID, ENUMOID, TYPEOID, PROCOID};
 
 	kluster_watch_relations(count_for_table);
 	for (size_t i = 0; i < lengthof(catalogs); i++)

@@ -20,7 +20,7 @@ typedef struct KlusterCatalogCache
 	uint64 changes; /* that the session had seen when it was emptied */
 } KlusterCatalogCache;
 
-/* The entry, or NULL. It first empties the cache and its context if any table, schema or type has changed. */
+/* The entry, or NULL. It first empties the cache and its context if any table, schema, type or function has changed. */
 extern void *kluster_find_cached(KlusterCatalogCache *cache, const void *key);
 
 /* After that call has found none. Only the key is set. */

@@ -65,3 +65,12 @@ kluster_stored_column_option(Oid relid, AttrNumber number, const char *name)
 		elog(ERROR, "cache lookup failed for attribute %d of relation %u", number, relid);
 	return take_option(ATTNUM, row, Anum_pg_attribute_attfdwoptions, name);
 }
+
+char *
+kluster_peek_at_table_option(Oid relid, const char *name)
+{
+	HeapTuple row = SearchSysCache1(FOREIGNTABLEREL, ObjectIdGetDatum(relid));
+
+	return HeapTupleIsValid(row) ? take_option(FOREIGNTABLEREL, row, Anum_pg_foreign_table_ftoptions, name)
+								 : NULL;
+}

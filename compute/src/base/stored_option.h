@@ -14,4 +14,7 @@
 extern char *kluster_stored_table_option(Oid relid, const char *name);
 extern char *kluster_stored_column_option(Oid relid, AttrNumber number, const char *name);
 
+/* Also NULL if the table has just been dropped, so it needs no lock. */
+extern char *kluster_peek_at_table_option(Oid relid, const char *name);
+
 #endif

@@ -17,6 +17,9 @@
 
 static KlusterCalls counted = {0};
 
+/* A ring, by the number of the call. A policy adds a call for each partition. */
+static Oid last_stables[1024];
+
 static const Oid reading_functions[] = {F_QUERY_TO_XML,			  F_QUERY_TO_XML_AND_XMLSCHEMA,
 										F_TABLE_TO_XML,			  F_TABLE_TO_XML_AND_XMLSCHEMA,
 										F_TS_STAT_TEXT,			  F_TS_STAT_TEXT_TEXT,
@@ -75,7 +78,8 @@ kluster_count_call(Oid function)
 	char volatility = volatility_of(function);
 
 	counted.volatiles += volatility == PROVOLATILE_VOLATILE;
-	counted.stables += volatility == PROVOLATILE_STABLE;
+	if (volatility == PROVOLATILE_STABLE)
+		last_stables[counted.stables++ % lengthof(last_stables)] = function;
 }
 
 static bool
@@ -94,22 +98,30 @@ count_in_expression(Node *node, void *context)
 
 /* From the stored text, which costs less than reading the expressions for each statement. */
 static void
-count_in_checks(Relation table)
+count_in_checks(Relation table, bool only_stable)
 {
 	const TupleConstr *constraints = RelationGetDescr(table)->constr;
 
 	for (int i = 0; constraints != NULL && i < constraints->num_check; i++)
 		for (const char *at = constraints->check[i].ccbin; (at = strstr(at, "funcid ")) != NULL; at++)
-			kluster_count_call(atooid(at + strlen("funcid ")));
+		{
+			Oid function = atooid(at + strlen("funcid "));
+
+			if (!only_stable || volatility_of(function) == PROVOLATILE_STABLE)
+				kluster_count_call(function);
+		}
 }
 
 static bool
 count_in_plan(PlanState *node, void *context)
 {
-	if (IsA(node, ModifyTableState) &&
-		(((ModifyTableState *) node)->operation == CMD_INSERT ||
-		 (((ModifyTableState *) node)->mt_merge_subcommands & MERGE_INSERT) != 0))
-		count_in_checks(((ModifyTableState *) node)->rootResultRelInfo->ri_RelationDesc);
+	const ModifyTableState *change = (const ModifyTableState *) node;
+
+	/* For an update only the STABLE ones count, which need the moment of the statement. */
+	if (IsA(node, ModifyTableState) && change->operation != CMD_DELETE)
+		count_in_checks(change->rootResultRelInfo->ri_RelationDesc,
+						change->operation != CMD_INSERT &&
+							(change->mt_merge_subcommands & MERGE_INSERT) == 0);
 	if (IsA(node, ValuesScanState))
 		(void) count_in_expression((Node *) ((ValuesScan *) node->plan)->values_lists, NULL);
 	return planstate_tree_walker(node, count_in_plan, NULL);
@@ -125,5 +137,20 @@ KlusterCalls
 kluster_calls_since(KlusterCalls before)
 {
 	KLUSTER_ASSERT(before.volatiles <= counted.volatiles && before.stables <= counted.stables);
-	return (KlusterCalls){counted.volatiles - before.volatiles, counted.stables - before.stables};
+	return (KlusterCalls){counted.volatiles - before.volatiles, counted.stables - before.stables,
+						  counted.stables};
+}
+
+bool
+kluster_last_stable_calls(KlusterCalls calls, List **functions)
+{
+	uint64 first = calls.last_stable - calls.stables;
+
+	KLUSTER_ASSERT(calls.stables <= calls.last_stable && calls.last_stable <= counted.stables);
+	*functions = NIL;
+	if (counted.stables - first > lengthof(last_stables))
+		return false;
+	for (uint64 call = first; call < calls.last_stable; call++)
+		*functions = list_append_unique_oid(*functions, last_stables[call % lengthof(last_stables)]);
+	return true;
 }

@@ -13,8 +13,9 @@
 
 typedef struct KlusterCalls
 {
-	uint64 volatiles; /* they see the changes of their statement, and can change rows */
-	uint64 stables;	  /* they must not see them */
+	uint64 volatiles;	/* they see the changes of their statement, and can change rows */
+	uint64 stables;		/* they must not see them */
+	uint64 last_stable; /* its number among all that the session has counted */
 } KlusterCalls;
 
 /* During planning: does the whole statement call a function that can change rows? */
@@ -28,5 +29,8 @@ extern void kluster_count_late_calls(PlanState *plan);
 
 /* The calls that were counted after `before`; all of them for zeros. */
 extern KlusterCalls kluster_calls_since(KlusterCalls before);
+
+/* The OIDs of the STABLE functions among `calls`. Returns false if they were too many to remember. */
+extern bool kluster_last_stable_calls(KlusterCalls calls, List **functions);
 
 #endif

@@ -8,11 +8,14 @@
 
 #include "access/xact.h"
 
+#include "base/relation_facts.h"
 #include "base/settings.h"
 #include "cluster/advisory/advisory.h"
+#include "cluster/locks/hidden_tables.h"
 #include "read/consistent_read.h"
 #include "read/cursor.h"
 #include "read/deparse.h"
+#include "read/expressions/called_shards.h"
 #include "read/indexes/portions.h"
 #include "read/locking/candidates.h"
 #include "read/locking/lock_plan.h"
@@ -24,12 +27,23 @@
 #include "remote/replicas/permission.h"
 #include "remote/replicas/route.h"
 #include "remote/statements/meter.h"
+#include "remote/transactions/isolation.h"
 #include "remote/transactions/snapshot.h"
 #include "table/mirrors.h"
 #include "table/table_shape.h"
+#include "topology/topology.h"
 
 /* The query that has the snapshots; NULL: none. */
 static EState *owner = NULL;
+
+/* They were also taken for its functions, which lock their tables only later. */
+static bool serves_functions = false;
+
+/* The tables in which they may have uncommitted rows then; in the memory of the owner. */
+static List *hidden = NIL;
+
+/* The innermost query with functions of users that PostgreSQL is just starting. */
+static const QueryDesc *starting = NULL;
 
 static void
 forget_owner(void *estate)
@@ -47,6 +61,7 @@ become_owner(EState *estate)
 	forget->arg = estate;
 	MemoryContextRegisterResetCallback(estate->es_query_cxt, forget);
 	owner = estate;
+	serves_functions = false;
 	/* A later query must not see an older state. */
 	kluster_keep_to_primaries();
 }
@@ -54,6 +69,9 @@ become_owner(EState *estate)
 static void
 before_end(void)
 {
+	/* Its scans are not ready. */
+	if (starting != NULL && starting->estate == owner)
+		owner = NULL;
 	if (owner != NULL)
 		kluster_keep_cursor_rows(owner);
 	if (owner != NULL)
@@ -143,6 +161,27 @@ shards_of(List *scans, bool is_cursor, bool follows_wait)
 	return kluster_consistent_reads == KLUSTER_CONSISTENT_ON || !kluster_may_use_replicas() ? shards : NIL;
 }
 
+/* Those on which it looks for the rows of several partitions at one moment, which then is that of its scans. */
+static List *
+searched_shards(const EState *estate)
+{
+	List *shards = NIL;
+	ListCell *cell;
+
+	foreach(cell,
+			list_length(estate->es_opened_result_relations) > 1 ? estate->es_opened_result_relations : NIL)
+	{
+		const ResultRelInfo *target = lfirst(cell);
+
+		if (target->ri_usesFdwDirectModify && kluster_is_sharded(RelationGetRelid(target->ri_RelationDesc)))
+			shards =
+				list_append_unique_oid(shards,
+									   kluster_reading_shard(
+										   kluster_table(RelationGetRelid(target->ri_RelationDesc))->shard));
+	}
+	return shards;
+}
+
 static void
 begin_query(EState *estate, bool is_cursor)
 {
@@ -173,9 +212,10 @@ begin_query(EState *estate, bool is_cursor)
 	if (shards == NIL)
 		return;
 	if (!only_reads(estate->es_plannedstmt) && (repeats || locks || follows_wait || has_portions(scans)))
-		kluster_take_statement_snapshots(shards, KLUSTER_READ_BESIDE_WRITES, before_end);
+		kluster_take_statement_snapshots(shards, searched_shards(estate), KLUSTER_READ_BESIDE_WRITES,
+										 before_end);
 	else
-		kluster_take_statement_snapshots(shards, is_cursor ? KLUSTER_READ_LATER : KLUSTER_READ_AT_ONCE,
+		kluster_take_statement_snapshots(shards, NIL, is_cursor ? KLUSTER_READ_LATER : KLUSTER_READ_AT_ONCE,
 										 before_end);
 	become_owner(estate);
 }
@@ -186,25 +226,161 @@ shares_snapshots(const EState *estate)
 	return owner != NULL && owner->es_snapshot == estate->es_snapshot;
 }
 
+static bool
+wants_moment(const EState *estate)
+{
+	return kluster_consistent_reads != KLUSTER_CONSISTENT_OFF && !IsolationUsesXactSnapshot() &&
+		   !shares_snapshots(estate);
+}
+
 static void
 begin_query_of(const KlusterScan *scan)
 {
 	EState *estate = scan->node->ss.ps.state;
 
-	if (kluster_consistent_reads != KLUSTER_CONSISTENT_OFF && !scan->has_query_begun &&
-		!IsolationUsesXactSnapshot() && !shares_snapshots(estate))
+	if (!scan->has_query_begun && wants_moment(estate))
 		begin_query(estate, false);
 }
 
+static void
+note_hidden_tables(void)
+{
+	MemoryContext caller = MemoryContextSwitchTo(owner->es_query_cxt);
+
+	hidden = list_concat_unique_oid(hidden, kluster_hidden_tables());
+	MemoryContextSwitchTo(caller);
+}
+
+/* By default, functions are not kept from replicas. */
+static bool
+wants_moment_for_functions(const EState *estate)
+{
+	return wants_moment(estate) && !kluster_needs_newest_rows(estate) && !IsInParallelMode() &&
+		   kluster_topology_if_set() != NULL &&
+		   (kluster_consistent_reads == KLUSTER_CONSISTENT_ON || !kluster_may_use_replicas());
+}
+
+/* The shards of functions are optional, so that one that is down fails only the calls that read it. */
+static void
+begin_with_functions(EState *estate, List *needed, List *called, KlusterSnapshotUse use)
+{
+	List *hidden_before = kluster_hidden_tables();
+	MemoryContext caller;
+
+	kluster_take_statement_snapshots(needed, called,
+									 only_reads(estate->es_plannedstmt) ? use : KLUSTER_READ_BESIDE_WRITES,
+									 before_end);
+	become_owner(estate);
+	serves_functions = true;
+	caller = MemoryContextSwitchTo(estate->es_query_cxt);
+	hidden = list_copy(hidden_before);
+	MemoryContextSwitchTo(caller);
+	note_hidden_tables();
+}
+
+/*
+ * Can the query of a function read the snapshots of its caller? These may be older than the place or form of a table, and the forecast of
+ * the shards can fail.
+ */
+static bool
+fits_snapshots(const List *scans)
+{
+	const ListCell *cell;
+	const ListCell *table;
+
+	foreach(cell, scans)
+	{
+		const KlusterScan *scan = lfirst(cell);
+
+		if (!kluster_has_statement_snapshot(kluster_reading_shard(scan->shard)))
+			return false;
+		foreach(table, scan->relids)
+			if (list_member_oid(hidden, lfirst_oid(table)) ||
+				kluster_is_defined_after(lfirst_oid(table), owner->es_snapshot))
+				return false;
+	}
+	return true;
+}
+
 void
-kluster_begin_before_wait(EState *estate)
+kluster_start_with_moment(QueryDesc *query, int flags, void (*start)(QueryDesc *query, int flags))
+{
+	const QueryDesc *outer = starting;
+
+	/* It lists the functions of users. */
+	if (query->plannedstmt->invalItems == NIL)
+	{
+		start(query, flags);
+		return;
+	}
+	starting = query;
+	PG_TRY();
+	{
+		start(query, flags);
+	}
+	PG_FINALLY();
+	{
+		starting = outer;
+	}
+	PG_END_TRY();
+}
+
+/* The function will run again for the partitions that it chooses, and must then have the same value. The other calls are not known yet. */
+static bool
+chooses_partitions(const EState *estate)
+{
+	return starting != NULL && starting->estate != NULL &&
+		   starting->estate->es_snapshot == estate->es_snapshot;
+}
+
+void
+kluster_begin_moment(EState *estate, KlusterCalls calls)
 {
 	const PlannedStmt *statement = estate->es_plannedstmt;
-	const List *scans =
-		statement->commandType == CMD_INSERT || statement->hasModifyingCTE ? kluster_scans_of(estate) : NIL;
+	List *called =
+		calls.stables > 0 && wants_moment_for_functions(estate) ? kluster_called_shards(calls) : NIL;
+	List *scans = kluster_scans_of(estate);
+	ListCell *cell;
 
-	if (scans != NIL && ((const KlusterScan *) linitial(scans))->may_follow_wait)
+	if ((scans != NIL || called != NIL) && chooses_partitions(estate) && wants_moment_for_functions(estate))
+		begin_with_functions(starting->estate, NIL, kluster_readable_shards(), KLUSTER_READ_LATER);
+	if (shares_snapshots(estate) && serves_functions && owner != estate && !fits_snapshots(scans))
+		kluster_end_statement_snapshots();
+	if (called != NIL && !shares_snapshots(estate))
+	{
+		foreach(cell, scans)
+			((KlusterScan *) lfirst(cell))->has_query_begun = true;
+		begin_with_functions(estate, shards_of(scans, false, true),
+							 list_concat_unique_oid(called, searched_shards(estate)),
+							 calls.volatiles > 0	  ? KLUSTER_READ_BESIDE_WRITES
+							 : kluster_opens_cursor() ? KLUSTER_READ_LATER
+													  : KLUSTER_READ_AT_ONCE);
+	}
+	else if ((statement->commandType == CMD_INSERT || statement->hasModifyingCTE) && scans != NIL &&
+			 ((const KlusterScan *) linitial(scans))->may_follow_wait)
 		begin_query_of(linitial(scans));
+}
+
+void
+kluster_finish_moment(EState *estate)
+{
+	if (owner != estate || kluster_scans_of(estate) != NIL)
+		return;
+	owner = NULL;
+	kluster_end_statement_snapshots();
+}
+
+bool
+kluster_holds_snapshots_aside(const EState *estate, const List *shards)
+{
+	const ListCell *cell;
+
+	if (owner != estate || !kluster_has_snapshots_aside())
+		return false;
+	foreach(cell, shards)
+		if (!kluster_has_statement_snapshot(lfirst_oid(cell)))
+			return false;
+	return true;
 }
 
 /* NULL: the primary serves the read. The holder of an advisory lock expects the commits of the one before. */
@@ -256,7 +432,12 @@ connection_of(KlusterScan *scan, KlusterAccess access)
 		kluster_must_read_outside(scan->relids, estate->es_snapshot->curcid))
 		return kluster_ddl_connection(shard);
 	if (access == KLUSTER_READ && shares_snapshots(estate))
+	{
+		/* A single snapshot begins with the first message. */
+		if (serves_functions && !kluster_cached_connection(KLUSTER_DATA, shard)->begun)
+			note_hidden_tables();
 		return kluster_connection_in_snapshot(shard);
+	}
 	replica = access == KLUSTER_READ && scan->candidates == NULL ? replica_for(shard) : NULL;
 	return replica != NULL ? replica : kluster_connection(shard, access);
 }
@@ -287,8 +468,7 @@ kluster_forgo_snapshots(const List *scans)
 			scan->has_query_begun || scan->repeats || scan->order != NULL)
 			return false;
 	}
-	if (kluster_consistent_reads == KLUSTER_CONSISTENT_OFF || IsolationUsesXactSnapshot() ||
-		shares_snapshots(estate) || kluster_needs_newest_rows(estate) || kluster_may_use_replicas() ||
+	if (!wants_moment(estate) || kluster_needs_newest_rows(estate) || kluster_may_use_replicas() ||
 		has_portions(unconstify(List *, scans)) || list_length(kluster_scans_of(estate)) > list_length(scans))
 		return false;
 	foreach(cell, scans)
@@ -319,8 +499,8 @@ kluster_hold_moment(EState *estate)
 	bool is_held;
 	ListCell *cell;
 
-	if (scans == NIL || kluster_consistent_reads == KLUSTER_CONSISTENT_OFF || IsolationUsesXactSnapshot() ||
-		!only_reads(estate->es_plannedstmt) || shares_snapshots(estate) || kluster_may_use_replicas())
+	if (scans == NIL || !wants_moment(estate) || !only_reads(estate->es_plannedstmt) ||
+		kluster_may_use_replicas())
 		return true;
 	/* The end of the snapshots would start it for the wrong reader. */
 	foreach(cell, scans)

@@ -4,13 +4,29 @@
 #ifndef KLUSTER_CONSISTENT_READ_H
 #define KLUSTER_CONSISTENT_READ_H
 
+#include "executor/execdesc.h"
+
+#include "read/calls.h"
 #include "read/scan.h"
 
 /* The connection for a scan. The first scan of a query takes the snapshots for all of them. */
 extern KlusterConnection *kluster_scan_connection(KlusterScan *scan, KlusterAccess access);
 
-/* For a query that has just started: an INSERT can wait for a row before its first scan runs. */
-extern void kluster_begin_before_wait(EState *estate);
+/* Runs PostgreSQL's start of a query, in which functions can run to choose its partitions. */
+extern void
+kluster_start_with_moment(QueryDesc *query, int flags, void (*start)(QueryDesc *query, int flags));
+
+/*
+ * For a query that has just started. Takes its snapshots now if its first scan would be too late: its functions can read before, and an
+ * INSERT can wait for a row.
+ */
+extern void kluster_begin_moment(EState *estate, KlusterCalls calls);
+
+/* Ends the snapshots of a query that has no scan to do this. */
+extern void kluster_finish_moment(EState *estate);
+
+/* Has this query snapshots aside on all these shards? */
+extern bool kluster_holds_snapshots_aside(const EState *estate, const List *shards);
 
 /*
  * A query that finds one row by a unique key of a partitioned table has read one moment. With another number, a row may have been on its

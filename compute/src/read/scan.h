@@ -48,7 +48,7 @@ typedef struct KlusterScan
 	bool has_ended;		   /* and will not run again */
 	bool depends;		   /* on values of other rows */
 	bool repeats;		   /* may run again, with other values or the same */
-	bool may_follow_wait;			  /* its query runs subqueries after it has waited for a row */
+	bool may_follow_wait;			  /* its query can start scans after it has waited for a row */
 	KlusterCandidates *candidates;	  /* rows that are locked later; NULL: none are */
 	struct KlusterLongOrder *order;	  /* completes the order of the shard; NULL: it is exact */
 	struct KlusterLookups *lookups;	  /* NULL: it sends a statement whenever it runs (joins/lookups.h) */

@@ -237,6 +237,14 @@ kluster_table(Oid relation)
 	return table;
 }
 
+bool
+kluster_peek_at_shard(Oid relation, uint32 *shard)
+{
+	const char *text = kluster_peek_at_table_option(relation, "shard");
+
+	return text != NULL && parse_shard(text, shard);
+}
+
 char *
 kluster_column_option(Oid relation, AttrNumber attribute, const char *name)
 {

@@ -49,6 +49,9 @@ extern void kluster_check_option(DefElem *element, Oid catalog);
 /* Reads the options; raises an error if they are missing or wrong. */
 extern KlusterTable *kluster_table(Oid relation);
 
+/* Its `shard`, without a lock; false if it has none, or has just been dropped. */
+extern bool kluster_peek_at_shard(Oid relation, uint32 *shard);
+
 /* NULL if the column does not have the option. */
 extern char *kluster_column_option(Oid relation, AttrNumber attribute, const char *name);
 

@@ -221,6 +221,7 @@ kluster_find_together(const List *changes, bool is_by_key)
 	List *shards = NIL;
 	bool has_snapshots = !IsolationUsesXactSnapshot() && kluster_consistent_reads != KLUSTER_CONSISTENT_OFF &&
 						 !((KlusterSearchedChange *) linitial(changes))->search.needs_newest;
+	bool takes_snapshots;
 	const ListCell *cell;
 
 	if (has_snapshots && is_by_key && finds_one_row(changes))
@@ -228,10 +229,13 @@ kluster_find_together(const List *changes, bool is_by_key)
 	foreach(cell, changes)
 		shards = list_append_unique_oid(shards, kluster_reading_shard(
 													((KlusterSearchedChange *) lfirst(cell))->change.shard));
-	if (has_snapshots)
-		kluster_take_statement_snapshots(shards, KLUSTER_READ_AT_ONCE, NULL);
+	takes_snapshots =
+		has_snapshots &&
+		!kluster_holds_snapshots_aside(((KlusterSearchedChange *) linitial(changes))->change.estate, shards);
+	if (takes_snapshots)
+		kluster_take_statement_snapshots(shards, NIL, KLUSTER_READ_AT_ONCE, NULL);
 	(void) start_finders(changes, has_snapshots);
-	if (has_snapshots)
+	if (takes_snapshots)
 		kluster_end_statement_snapshots();
 }
 

@@ -141,7 +141,7 @@ is_later_row(const KlusterCandidates *candidates, const KlusterFoundRow *row)
 
 	if (!candidates->follows_later)
 		return is_new && !locker->is_for_change;
-	return is_new || (row->birth < 0 && kluster_rebirths() != candidates->rebirths) ||
+	return is_new || (row->birth < 0 && kluster_has_rebirths_since(locker->relid, candidates->rebirths)) ||
 		   (!locker->is_for_change && !kluster_is_changed_before(locker->relid, command));
 }
 

@@ -146,7 +146,7 @@ destinations(const List *partitions, const char *condition)
 	has_snapshots = list_length(shards) > 1 && !kluster_has_snapshots_aside() &&
 					kluster_consistent_reads != KLUSTER_CONSISTENT_OFF;
 	if (has_snapshots)
-		kluster_take_statement_snapshots(shards, KLUSTER_READ_BESIDE_WRITES, NULL);
+		kluster_take_statement_snapshots(shards, NIL, KLUSTER_READ_BESIDE_WRITES, NULL);
 	foreach(cell, shards)
 	{
 		uint32 shard = lfirst_oid(cell);

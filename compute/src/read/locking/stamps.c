@@ -4,7 +4,10 @@
 #include "access/htup_details.h"
 #include "access/transam.h"
 #include "common/hashfn.h"
+#include "catalog/partition.h"
 #include "common/pg_prng.h"
+#include "utils/lsyscache.h"
+#include "utils/hsearch.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
@@ -15,6 +18,16 @@
 
 static TransactionId own_version = InvalidTransactionId;
 static uint64 rebirths = 0;
+
+/* Rows move between the partitions of a table, so these count together. */
+typedef struct LastRebirth
+{
+	Oid root; /* first, as the key */
+	uint64 number;
+} LastRebirth;
+
+/* Of this transaction, in its memory; NULL: none. */
+static HTAB *last_rebirths = NULL;
 
 int64
 kluster_new_birth(void)
@@ -116,12 +129,46 @@ kluster_lineage_text(const KlusterRowLocker *locker, const KlusterFoundRow *row)
 	return first_lineage(locker, psprintf(INT64_FORMAT, row->birth), kluster_key_parts(row->key));
 }
 
+static void
+forget_rebirths(void *argument)
+{
+	last_rebirths = NULL;
+}
+
+static Oid
+root_of(Oid relid)
+{
+	List *ancestors = get_rel_relispartition(relid) ? get_partition_ancestors(relid) : NIL;
+	Oid root = ancestors == NIL ? relid : llast_oid(ancestors);
+
+	list_free(ancestors);
+	return root;
+}
+
+static void
+note_rebirth(Oid relid)
+{
+	static MemoryContextCallback end = {forget_rebirths, NULL};
+	Oid root = root_of(relid);
+
+	if (last_rebirths == NULL)
+	{
+		HASHCTL control = {.keysize = sizeof(Oid),
+						   .entrysize = sizeof(LastRebirth),
+						   .hcxt = TopTransactionContext};
+
+		last_rebirths = hash_create("kluster rebirths", 8, &control, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+		MemoryContextRegisterResetCallback(TopTransactionContext, &end);
+	}
+	((LastRebirth *) hash_search(last_rebirths, &root, HASH_ENTER, NULL))->number = ++rebirths;
+}
+
 char *
 kluster_rebirth_text(const KlusterRowLocker *locker, const KlusterFoundRow *row)
 {
 	const char *birth = row == NULL ? KLUSTER_BIRTH : psprintf(INT64_FORMAT, row->birth);
 
-	rebirths++;
+	note_rebirth(locker->relid);
 	return psprintf("IF(%s < 0,%s + IF(%s %% %d = -1,%d,1),%s)", birth, birth, birth, KLUSTER_LINEAGE_SPAN,
 					1 - KLUSTER_LINEAGE_SPAN,
 					first_lineage(locker, birth, row == NULL ? locker->keys : kluster_key_parts(row->key)));
@@ -131,4 +178,17 @@ uint64
 kluster_rebirths(void)
 {
 	return rebirths;
+}
+
+bool
+kluster_has_rebirths_since(Oid relid, uint64 count)
+{
+	Oid root;
+	const LastRebirth *last;
+
+	if (rebirths == count || last_rebirths == NULL)
+		return false;
+	root = root_of(relid);
+	last = hash_search(last_rebirths, &root, HASH_FIND, NULL);
+	return last != NULL && last->number > count;
 }

@@ -29,4 +29,7 @@ extern char *kluster_rebirth_text(const KlusterRowLocker *locker, const KlusterF
 /* Grows whenever this process prepares such a change. */
 extern uint64 kluster_rebirths(void);
 
+/* Has this transaction prepared one for the table, or for another partition of its root, since the number was `count`? */
+extern bool kluster_has_rebirths_since(Oid relid, uint64 count);
+
 #endif

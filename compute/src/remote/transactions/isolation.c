@@ -114,8 +114,8 @@ note_hidden_tables(void)
  * Shards that are being added or removed only get changes of mirrored tables. But at the end of a split such a shard has other
  * tables for a moment, and a dump or the way back of an import must not read them at another time.
  */
-static List *
-readable_shards(void)
+List *
+kluster_readable_shards(void)
 {
 	const KlusterTopology *topology = kluster_topology();
 	List *shards = NIL;
@@ -129,7 +129,7 @@ readable_shards(void)
 static void
 take(List *needed, bool is_remote)
 {
-	List *shards = readable_shards();
+	List *shards = kluster_readable_shards();
 
 	note_moment();
 	note_hidden_tables();
@@ -177,7 +177,7 @@ kluster_take_fixed_snapshots(void)
 	if (isolation.method != UNDECIDED)
 		return false;
 	choose(SNAPSHOTS);
-	take(readable_shards(), false);
+	take(kluster_readable_shards(), false);
 	isolation.is_used = isolation.is_fixed = true;
 	return isolation.method == SNAPSHOTS;
 }
@@ -220,7 +220,7 @@ kluster_require_snapshot(uint32 shard)
 	if (isolation.method == UNDECIDED)
 		decide(list_make1_oid(shard), true);
 	if (isolation.method == LOCKS ||
-		(!has_snapshot(connection) && !list_member_oid(readable_shards(), shard)))
+		(!has_snapshot(connection) && !list_member_oid(kluster_readable_shards(), shard)))
 		return;
 	if (!has_snapshot(connection) && !isolation.is_used)
 	{
@@ -272,7 +272,7 @@ static void
 refuse_new_shard(uint32 shard)
 {
 	if (!kluster_cached_connection(KLUSTER_DATA, shard)->has_snapshot &&
-		!list_member_oid(readable_shards(), shard))
+		!list_member_oid(kluster_readable_shards(), shard))
 		ereport(ERROR,
 				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 				 errmsg("could not serialize access, because this transaction has no snapshot of shard %u",

@@ -33,6 +33,9 @@ extern void kluster_begin_isolation(List *needed, bool is_remote);
 /* The same for a statement whose functions may use the shards later. */
 extern void kluster_begin_isolation_now(void);
 
+/* The ids of the shards from which tables can be read, as OIDs. */
+extern List *kluster_readable_shards(void);
+
 /* Takes snapshots on all shards, which nothing replaces later; false if it cannot. */
 extern bool kluster_take_fixed_snapshots(void);
 

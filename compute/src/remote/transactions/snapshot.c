@@ -464,8 +464,10 @@ do_nothing(void)
 }
 
 void
-kluster_take_statement_snapshots(List *shards, KlusterSnapshotUse use, void (*before_end)(void))
+kluster_take_statement_snapshots(List *needed, List *optional, KlusterSnapshotUse use,
+								 void (*before_end)(void))
 {
+	List *shards = list_union_oid(needed, optional);
 	ListCell *cell;
 
 	kluster_end_statement_snapshots();
@@ -478,13 +480,20 @@ kluster_take_statement_snapshots(List *shards, KlusterSnapshotUse use, void (*be
 	if (list_length(shards) == 1 && !are_aside && use == KLUSTER_READ_AT_ONCE)
 		kluster_activate_with_snapshot(kluster_cached_connection(KLUSTER_DATA, linitial_oid(shards)));
 	else
-		(void) take(are_aside ? KLUSTER_SNAPSHOT : KLUSTER_DATA, shards, NIL);
+		(void) take(are_aside ? KLUSTER_SNAPSHOT : KLUSTER_DATA, needed, optional);
 }
 
 bool
 kluster_has_snapshots_aside(void)
 {
 	return statement_ends != NULL && are_aside;
+}
+
+bool
+kluster_has_statement_snapshot(uint32 shard)
+{
+	return statement_ends != NULL &&
+		   kluster_cached_connection(are_aside ? KLUSTER_SNAPSHOT : KLUSTER_DATA, shard)->has_snapshot;
 }
 
 KlusterConnection *

@@ -29,14 +29,18 @@ typedef enum KlusterSnapshotUse
 } KlusterSnapshotUse;
 
 /*
- * Takes snapshots on the shards for one statement in READ COMMITTED. `before_end`, which may be NULL, is called before they end.
+ * Takes such snapshots for one statement in READ COMMITTED. `before_end`, which may be NULL, is called before they end.
  *
  * A branch that writes or locks rows has a new snapshot for each of its statements. So beside one, they are taken aside, on connections of their own, which do
  * not show the changes of this transaction. Otherwise they end with the next request for a connection.
  */
-extern void kluster_take_statement_snapshots(List *shards, KlusterSnapshotUse use, void (*before_end)(void));
+extern void kluster_take_statement_snapshots(List *needed, List *optional, KlusterSnapshotUse use,
+											 void (*before_end)(void));
 
 extern bool kluster_has_snapshots_aside(void);
+
+/* Aside or not. */
+extern bool kluster_has_statement_snapshot(uint32 shard);
 
 /* NULL if the shard has none. */
 extern struct KlusterConnection *kluster_snapshot_aside(uint32 shard);
