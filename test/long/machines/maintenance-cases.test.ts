@@ -175,10 +175,12 @@ describe('three nodes with poolers', () => {
       await onNode('START REPLICA');
       const receiver = async () => (await onNode('SHOW REPLICA STATUS'))[0]?.['Replica_IO_Running'];
       await expect.poll(receiver, patiently).toBe('No');
+      // DDL waits for the node only when it has joined again.
+      const members = () => probe.rows('SELECT comp_id FROM kluster_all_members');
+      await expect.poll(members, patiently).toHaveLength(2);
       await tour.sql('CREATE TABLE later (id int PRIMARY KEY)');
       await sqlAt(loginAt(one(comp)), 'INSERT INTO later VALUES (1)');
       expect(await tour.sql('SELECT id FROM later')).toEqual([{ id: 1 }]);
-      const members = () => probe.rows('SELECT comp_id FROM kluster_all_members');
       expect(await members()).toHaveLength(2);
       await tour.installation.startAgent(host(0));
       await expect.poll(() => probe.rows('SELECT * FROM kluster_pending_removals'), patiently).toEqual([]);
