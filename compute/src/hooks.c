@@ -339,7 +339,7 @@ check_permissions(KLUSTER_PERMISSION_PARAMETERS, bool raises)
 }
 
 static void
-start_plan(QueryDesc *query, int flags)
+start_plan(QueryDesc *query, int flags, bool is_outermost)
 {
 	KlusterCalls calls;
 
@@ -398,7 +398,7 @@ start_plan(QueryDesc *query, int flags)
 
 	/* After these two, whose scans have requests of their own. */
 	kluster_find_siblings(query);
-	kluster_begin_moment(query->estate, calls);
+	kluster_begin_moment(query->estate, calls, is_outermost);
 	kluster_start_writer(query, calls);
 	kluster_take_matched_rows(query, calls);
 	kluster_start_cursor(query, calls);
@@ -421,7 +421,7 @@ start_query(QueryDesc *query, int flags, bool is_outermost)
 		query->plannedstmt = memcpy(palloc(sizeof(PlannedStmt)), query->plannedstmt, sizeof(PlannedStmt));
 		query->plannedstmt->parallelModeNeeded = false;
 	}
-	start_plan(query, flags);
+	start_plan(query, flags, is_outermost);
 	if (of_plan != NULL)
 		MemoryContextSetParent(of_plan, query->estate->es_query_cxt);
 	if (is_outermost)
@@ -461,10 +461,10 @@ finish_query(QueryDesc *query, bool is_outermost)
 	kluster_finish_changes(query->estate);
 	kluster_finish_changing(query->estate);
 	kluster_keep_trigger_order(query->estate);
+	kluster_finish_moment(query->estate);
 
 	/* Runs the actions of foreign keys and the AFTER triggers. These must see all changes, and must not catch their errors. */
 	next_finish(query);
-	kluster_finish_moment(query->estate);
 	kluster_track_finished(query, is_outermost);
 }
 

@@ -298,3 +298,111 @@ B: begin; insert into t values (3, 30)
 with u as (insert into t values (3, 0) on conflict do nothing returning id) select id from u union all select id from t where id = 3
 B: commit
 select * from t
+
+-- case: function-waits-for-drop-column
+create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
+create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
+alter table s add x int
+B: begin; alter table s drop x
+select id, f(id) from o
+B: commit
+
+-- case: cursor-own-changes-union
+create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
+create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
+begin; insert into t values (3, 30); insert into o values (3); declare c no scroll cursor for select id, f(1) from o union all select n, 0 from t
+B: update t set n = n + 1 where id = 1
+fetch all from c
+commit
+
+-- case: trigger-query-ends-moment
+create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
+create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
+create function g(i int) returns int stable language plpgsql as $$  begin return (select count(*) from o); end $$
+create function tr() returns trigger language plpgsql as $$ begin perform g(1); return new; end $$; create trigger tr before update of b on t for each row execute function tr()
+B: begin; update t set n = n; update s set v = v + 1
+update t set n = (select v from s where s.id = t.id), b = true
+B: commit
+select * from t
+
+-- case: altered-table-ends-moment-of-caller
+create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
+create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
+create function g(i int) returns int stable language plpgsql as $$  begin perform pg_advisory_xact_lock(1); return (select count(*) from o); end $$
+B: begin; select pg_advisory_xact_lock(1); alter table o add x int; update s set v = v + 1
+select id, g(id), case when g(id) > 0 then (select v from s where s.id = t.id) end from t
+B: commit
+
+-- case: ddl-meanwhile-dropint
+create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
+create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
+alter table s add x int
+create function p(i int) returns int stable language plpgsql as $$ declare a int := (select count(*) from o); begin perform pg_advisory_xact_lock(1); return (select max(v) from s where v > i); end $$
+B: begin; select pg_advisory_xact_lock(1); alter table s drop x
+select p(1)
+B: commit
+
+-- case: ddl-meanwhile-dropexpr
+create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
+create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
+create index e on s ((v + 1))
+create function p(i int) returns int stable language plpgsql as $$ declare a int := (select count(*) from o); begin perform pg_advisory_xact_lock(1); return (select max(v) from s where v > i); end $$
+B: begin; select pg_advisory_xact_lock(1); drop index e
+select p(1)
+B: commit
+
+-- case: ddl-meanwhile-dropunique
+create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
+create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
+alter table s add x text unique
+create function p(i int) returns int stable language plpgsql as $$ declare a int := (select count(*) from o); begin perform pg_advisory_xact_lock(1); return (select max(v) from s where v > i); end $$
+B: begin; select pg_advisory_xact_lock(1); alter table s drop constraint s_x_key
+select p(1)
+B: commit
+
+-- case: cursor-own-changes-subquery
+create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
+create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
+begin; insert into t values (3, 30); declare c no scroll cursor for select id, f(1), case when id = 2 then (select sum(n) from t) end from o order by id
+fetch 1 from c
+B: update t set n = n + 1 where id = 1
+fetch all from c
+commit
+
+-- case: cursor-with-policy-own-changes
+create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
+create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
+alter table t enable row level security; alter table t force row level security; create policy p on t using (f(1) > 0)
+begin; insert into t values (3, 30); declare c no scroll cursor for select n from t where id = 1 union all select n from t where id = 2
+B: update t set n = n + 1 where id < 3
+fetch all from c; commit
+
+-- case: trigger-with-ends-moment
+create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
+create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
+create function tr() returns trigger language plpgsql as $$ begin with x as (delete from o where id = 9 returning id) insert into o select id + 10 from x; return new; end $$; create trigger tr before update of b on t for each row execute function tr()
+B: begin; update t set n = n; update s set v = v + 1
+update t set n = (select v from s where s.id = t.id), b = true
+B: commit
+select * from t
+
+-- case: trigger-policy-ends-moment
+create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
+create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
+alter table o enable row level security; alter table o force row level security; create policy p on o using (f(1) > 0)
+create function tr() returns trigger language plpgsql as $$ begin insert into o values (new.id + 10); return new; end $$; create trigger tr before update of b on t for each row execute function tr()
+B: begin; update t set n = n; update s set v = v + 1
+update t set n = (select v from s where s.id = t.id), b = true
+B: commit
+select * from t

@@ -70,12 +70,18 @@ empty(KlusterCatalogCache *cache)
 	cache->changes = changes;
 }
 
-void *
-kluster_find_cached(KlusterCatalogCache *cache, const void *key)
+uint64
+kluster_catalog_changes(void)
 {
 	if (changes == 0)
 		begin_counting();
-	if (cache->changes != changes)
+	return changes;
+}
+
+void *
+kluster_find_cached(KlusterCatalogCache *cache, const void *key)
+{
+	if (cache->changes != kluster_catalog_changes())
 		empty(cache);
 	return hash_search(cache->entries, key, HASH_FIND, NULL);
 }

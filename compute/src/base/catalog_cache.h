@@ -20,6 +20,9 @@ typedef struct KlusterCatalogCache
 	uint64 changes; /* that the session had seen when it was emptied */
 } KlusterCatalogCache;
 
+/* Grows when this session learns that a table, schema, type or function has changed. */
+extern uint64 kluster_catalog_changes(void);
+
 /* The entry, or NULL. It first empties the cache and its context if any table, schema, type or function has changed. */
 extern void *kluster_find_cached(KlusterCatalogCache *cache, const void *key);
 

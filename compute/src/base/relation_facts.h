@@ -6,15 +6,10 @@
 
 #include "postgres.h"
 
-#include "utils/snapshot.h"
-
 /* The table with its schema, in quotes if necessary. */
 extern char *kluster_quoted_name(Oid relid);
 
 /* The role that owns the table. Raises an error if there is no such table. */
 extern Oid kluster_owner_of(Oid relid);
-
-/* Has a transaction that the snapshot does not see created or altered this locked table, or one of its indexes? */
-extern bool kluster_is_defined_after(Oid relid, Snapshot snapshot);
 
 #endif

@@ -8,14 +8,13 @@
 
 #include "access/xact.h"
 
-#include "base/relation_facts.h"
 #include "base/settings.h"
 #include "cluster/advisory/advisory.h"
-#include "cluster/locks/hidden_tables.h"
 #include "read/consistent_read.h"
 #include "read/cursor.h"
 #include "read/deparse.h"
 #include "read/expressions/called_shards.h"
+#include "read/expressions/later_tables.h"
 #include "read/indexes/portions.h"
 #include "read/locking/candidates.h"
 #include "read/locking/lock_plan.h"
@@ -36,11 +35,14 @@
 /* The query that has the snapshots; NULL: none. */
 static EState *owner = NULL;
 
-/* They were also taken for its functions, which lock their tables only later. */
-static bool serves_functions = false;
+/* It is only choosing its partitions, so its scans are not ready. */
+static bool is_owner_starting = false;
 
-/* The tables in which they may have uncommitted rows then; in the memory of the owner. */
-static List *hidden = NIL;
+/* Its scans are done; it only runs its AFTER triggers. */
+static bool is_owner_finished = false;
+
+/* NULL unless they were also taken for its functions; in the memory of the owner. */
+static KlusterLaterTables *later_tables = NULL;
 
 /* The innermost query with functions of users that PostgreSQL is just starting. */
 static const QueryDesc *starting = NULL;
@@ -61,7 +63,8 @@ become_owner(EState *estate)
 	forget->arg = estate;
 	MemoryContextRegisterResetCallback(estate->es_query_cxt, forget);
 	owner = estate;
-	serves_functions = false;
+	later_tables = NULL;
+	is_owner_starting = is_owner_finished = false;
 	/* A later query must not see an older state. */
 	kluster_keep_to_primaries();
 }
@@ -69,8 +72,7 @@ become_owner(EState *estate)
 static void
 before_end(void)
 {
-	/* Its scans are not ready. */
-	if (starting != NULL && starting->estate == owner)
+	if (is_owner_starting)
 		owner = NULL;
 	if (owner != NULL)
 		kluster_keep_cursor_rows(owner);
@@ -242,15 +244,6 @@ begin_query_of(const KlusterScan *scan)
 		begin_query(estate, false);
 }
 
-static void
-note_hidden_tables(void)
-{
-	MemoryContext caller = MemoryContextSwitchTo(owner->es_query_cxt);
-
-	hidden = list_concat_unique_oid(hidden, kluster_hidden_tables());
-	MemoryContextSwitchTo(caller);
-}
-
 /* By default, functions are not kept from replicas. */
 static bool
 wants_moment_for_functions(const EState *estate)
@@ -264,42 +257,45 @@ wants_moment_for_functions(const EState *estate)
 static void
 begin_with_functions(EState *estate, List *needed, List *called, KlusterSnapshotUse use)
 {
-	List *hidden_before = kluster_hidden_tables();
-	MemoryContext caller;
+	KlusterLaterTables *tables = kluster_watch_later_tables(estate);
 
 	kluster_take_statement_snapshots(needed, called,
 									 only_reads(estate->es_plannedstmt) ? use : KLUSTER_READ_BESIDE_WRITES,
 									 before_end);
 	become_owner(estate);
-	serves_functions = true;
-	caller = MemoryContextSwitchTo(estate->es_query_cxt);
-	hidden = list_copy(hidden_before);
-	MemoryContextSwitchTo(caller);
-	note_hidden_tables();
+	later_tables = tables;
+	kluster_note_hidden_tables(tables);
 }
 
-/*
- * Can the query of a function read the snapshots of its caller? These may be older than the place or form of a table, and the forecast of
- * the shards can fail.
- */
+/* The forecast of the shards can fail, and a shard may not have answered. */
 static bool
-fits_snapshots(const List *scans)
+have_snapshots(const List *scans)
 {
 	const ListCell *cell;
-	const ListCell *table;
 
 	foreach(cell, scans)
-	{
-		const KlusterScan *scan = lfirst(cell);
-
-		if (!kluster_has_statement_snapshot(kluster_reading_shard(scan->shard)))
+		if (!kluster_has_statement_snapshot(
+				kluster_reading_shard(((const KlusterScan *) lfirst(cell))->shard)))
 			return false;
-		foreach(table, scan->relids)
-			if (list_member_oid(hidden, lfirst_oid(table)) ||
-				kluster_is_defined_after(lfirst_oid(table), owner->es_snapshot))
-				return false;
-	}
 	return true;
+}
+
+/* For the query of a function. If it cannot read the snapshots of its caller, it ends them only if it needs its own. */
+static void
+join_caller(const List *scans)
+{
+	bool fits = have_snapshots(scans);
+	const ListCell *cell;
+
+	foreach(cell, scans)
+		fits =
+			fits && kluster_are_as_in_snapshots(later_tables, ((const KlusterScan *) lfirst(cell))->relids);
+	if (fits)
+		return;
+	if (list_length(scans) == 1 && !((const KlusterScan *) linitial(scans))->repeats)
+		((KlusterScan *) linitial(scans))->avoids_snapshot = true;
+	else
+		kluster_end_statement_snapshots();
 }
 
 void
@@ -333,38 +329,69 @@ chooses_partitions(const EState *estate)
 		   starting->estate->es_snapshot == estate->es_snapshot;
 }
 
-void
-kluster_begin_moment(EState *estate, KlusterCalls calls)
+static List *
+called_shards(const EState *estate, KlusterCalls calls)
+{
+	return calls.stables > 0 && wants_moment_for_functions(estate) ? kluster_called_shards(calls) : NIL;
+}
+
+static void
+begin_early(EState *estate, const List *scans, KlusterCalls calls)
 {
 	const PlannedStmt *statement = estate->es_plannedstmt;
-	List *called =
-		calls.stables > 0 && wants_moment_for_functions(estate) ? kluster_called_shards(calls) : NIL;
-	List *scans = kluster_scans_of(estate);
-	ListCell *cell;
+	List *called = called_shards(estate, calls);
+	const ListCell *cell;
 
-	if ((scans != NIL || called != NIL) && chooses_partitions(estate) && wants_moment_for_functions(estate))
-		begin_with_functions(starting->estate, NIL, kluster_readable_shards(), KLUSTER_READ_LATER);
-	if (shares_snapshots(estate) && serves_functions && owner != estate && !fits_snapshots(scans))
-		kluster_end_statement_snapshots();
-	if (called != NIL && !shares_snapshots(estate))
+	foreach(cell, scans)
 	{
-		foreach(cell, scans)
-			((KlusterScan *) lfirst(cell))->has_query_begun = true;
-		begin_with_functions(estate, shards_of(scans, false, true),
+		KlusterScan *scan = lfirst(cell);
+
+		scan->has_query_begun |= called != NIL;
+		scan->may_follow_wait |= statement->hasModifyingCTE;
+	}
+	if (called != NIL)
+		begin_with_functions(estate, shards_of(unconstify(List *, scans), false, true),
 							 list_concat_unique_oid(called, searched_shards(estate)),
 							 calls.volatiles > 0	  ? KLUSTER_READ_BESIDE_WRITES
 							 : kluster_opens_cursor() ? KLUSTER_READ_LATER
 													  : KLUSTER_READ_AT_ONCE);
+}
+
+void
+kluster_begin_moment(EState *estate, KlusterCalls calls, bool is_outermost)
+{
+	const PlannedStmt *statement = estate->es_plannedstmt;
+	List *scans = kluster_scans_of(estate);
+	/* Those aside outlast the simple statements of triggers and volatile functions, and the outer query needs them more. */
+	bool yields = !is_outermost && owner != NULL && owner != estate && !is_owner_finished &&
+				  kluster_has_snapshots_aside();
+
+	if (owner == estate && !have_snapshots(scans))
+		kluster_end_statement_snapshots();
+	if (owner == estate)
+		is_owner_starting = false;
+	else if (!yields && chooses_partitions(estate) && wants_moment_for_functions(estate) &&
+			 (scans != NIL || called_shards(estate, calls) != NIL))
+	{
+		begin_with_functions(starting->estate, NIL, kluster_readable_shards(), KLUSTER_READ_LATER);
+		is_owner_starting = true;
 	}
-	else if ((statement->commandType == CMD_INSERT || statement->hasModifyingCTE) && scans != NIL &&
-			 ((const KlusterScan *) linitial(scans))->may_follow_wait)
+	if (owner != estate && shares_snapshots(estate) && later_tables != NULL)
+		join_caller(scans);
+	if (!yields || owner == NULL)
+		begin_early(estate, scans, calls);
+	if ((statement->commandType == CMD_INSERT || statement->hasModifyingCTE) && scans != NIL &&
+		((const KlusterScan *) linitial(scans))->may_follow_wait)
 		begin_query_of(linitial(scans));
 }
 
 void
 kluster_finish_moment(EState *estate)
 {
-	if (owner != estate || kluster_scans_of(estate) != NIL)
+	if (owner != estate)
+		return;
+	is_owner_finished = true;
+	if (kluster_scans_of(estate) != NIL)
 		return;
 	owner = NULL;
 	kluster_end_statement_snapshots();
@@ -425,6 +452,8 @@ connection_of(KlusterScan *scan, KlusterAccess access)
 	begin_query_of(scan);
 	if (needs_former_rows(scan, access))
 		kluster_refuse_committed_changes(shard, scan->relids, estate->es_snapshot->curcid);
+	if (scan->avoids_snapshot && shares_snapshots(estate) && reads_committed_tables(scan))
+		return kluster_ddl_connection(shard);
 	if (access == KLUSTER_READ && shares_snapshots(estate) && kluster_snapshot_aside(shard) != NULL &&
 		reads_committed_tables(scan))
 		return kluster_snapshot_aside(shard);
@@ -434,8 +463,8 @@ connection_of(KlusterScan *scan, KlusterAccess access)
 	if (access == KLUSTER_READ && shares_snapshots(estate))
 	{
 		/* A single snapshot begins with the first message. */
-		if (serves_functions && !kluster_cached_connection(KLUSTER_DATA, shard)->begun)
-			note_hidden_tables();
+		if (later_tables != NULL && !kluster_cached_connection(KLUSTER_DATA, shard)->begun)
+			kluster_note_hidden_tables(later_tables);
 		return kluster_connection_in_snapshot(shard);
 	}
 	replica = access == KLUSTER_READ && scan->candidates == NULL ? replica_for(shard) : NULL;
@@ -499,19 +528,18 @@ kluster_hold_moment(EState *estate)
 	bool is_held;
 	ListCell *cell;
 
-	if (scans == NIL || !wants_moment(estate) || !only_reads(estate->es_plannedstmt) ||
+	if (scans == NIL || (owner != estate && !wants_moment(estate)) || !only_reads(estate->es_plannedstmt) ||
 		kluster_may_use_replicas())
 		return true;
 	/* The end of the snapshots would start it for the wrong reader. */
 	foreach(cell, scans)
 		if (((KlusterScan *) lfirst(cell))->awaits_reader)
 			return true;
-	if (!((KlusterScan *) linitial(scans))->has_query_begun)
+	if (owner != estate && !((KlusterScan *) linitial(scans))->has_query_begun)
 		begin_query(estate, true);
 	is_held = owner == estate;
 	foreach(cell, scans)
-		if (((KlusterScan *) lfirst(cell))->needs_own_changes)
-			is_held = false;
+		is_held = is_held && reads_committed_tables(lfirst(cell));
 	if (!is_held)
 		kluster_start_plain_scans(estate);
 	return is_held;

@@ -20,9 +20,9 @@ kluster_start_with_moment(QueryDesc *query, int flags, void (*start)(QueryDesc *
  * For a query that has just started. Takes its snapshots now if its first scan would be too late: its functions can read before, and an
  * INSERT can wait for a row.
  */
-extern void kluster_begin_moment(EState *estate, KlusterCalls calls);
+extern void kluster_begin_moment(EState *estate, KlusterCalls calls, bool is_outermost);
 
-/* Ends the snapshots of a query that has no scan to do this. */
+/* Before its AFTER triggers. Ends the snapshots of a query that has no scan to do this. */
 extern void kluster_finish_moment(EState *estate);
 
 /* Has this query snapshots aside on all these shards? */

@@ -45,9 +45,10 @@ typedef struct KlusterScan
 	bool knows_own_changes; /* it is known whether ... */
 	bool
 		needs_own_changes; /* ... it must see changes of its transaction, which no snapshot of a statement has */
-	bool has_ended;		   /* and will not run again */
-	bool depends;		   /* on values of other rows */
-	bool repeats;		   /* may run again, with other values or the same */
+	bool avoids_snapshot;			  /* of its caller, which does not have its table */
+	bool has_ended;					  /* and will not run again */
+	bool depends;					  /* on values of other rows */
+	bool repeats;					  /* may run again, with other values or the same */
 	bool may_follow_wait;			  /* its query can start scans after it has waited for a row */
 	KlusterCandidates *candidates;	  /* rows that are locked later; NULL: none are */
 	struct KlusterLongOrder *order;	  /* completes the order of the shard; NULL: it is exact */

@@ -198,8 +198,7 @@ kluster_find_rescans(const QueryDesc *query)
 									 bms_is_member(number, findings.rerun) || varies(top->plan, &findings)});
 	}
 	/* For a row that has changed, PostgreSQL runs the subplans of all nodes again, with the same snapshot. */
-	if (findings.is_used_by_change || (findings.locks && findings.used != NULL) ||
-		query->plannedstmt->hasModifyingCTE)
+	if (findings.is_used_by_change || (findings.locks && findings.used != NULL))
 		foreach(cell, kluster_scans_of(estate))
 			((KlusterScan *) lfirst(cell))->may_follow_wait = true;
 	MemoryContextSwitchTo(caller);
