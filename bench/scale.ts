@@ -158,7 +158,8 @@ async function listen({ home, simulator, layout }: Subjects): Promise<void> {
   if (certificate === undefined || key === undefined)
     throw new Error('the metadata server has no certificate');
   const secret = await installationSecret(home);
-  await tell(simulator, { kind: 'listen', agents: layout.agents, secret, certificate, key });
+  const storage = home.backupDirectory;
+  await tell(simulator, { kind: 'listen', agents: layout.agents, secret, storage, certificate, key });
 }
 
 async function end(simulator: ChildProcess): Promise<void> {

@@ -4,6 +4,8 @@ export type SimulatorOrder =
       readonly kind: 'listen';
       readonly agents: number;
       readonly secret: string;
+      /** Directory of the backups. */
+      readonly storage: string;
       /** Certificate of the simulated MySQL servers, as PEM. */
       readonly certificate: string;
       readonly key: string;

@@ -1,5 +1,9 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import Type from 'typebox';
+import { Check } from 'typebox/value';
 import type {
   AgentEvent,
   InstanceStanding,
@@ -21,6 +25,11 @@ const stats: MachineStats = {
   cpuBusy: 0.25,
   paths: [{ path: '/srv', totalMb: 1_000_000, usedMb: 400_000, availableMb: 600_000 }],
 };
+const SearchOrder = Type.Object({ kind: Type.Literal('missing-images') });
+const ImageOrder = Type.Object({
+  kind: Type.Literal('store-image'),
+  request: Type.Object({ place: Type.Object({ folder: Type.String() }) }),
+});
 const now = (): string => new Date().toISOString();
 const line = (event: AgentEvent): string => `${JSON.stringify(event)}\n`;
 
@@ -69,14 +78,16 @@ function instanceView(layout: Layout, place: NodePlace, state: 'running' | 'star
 export class SimulatedAgents {
   readonly #layout: Layout;
   readonly #secret: string;
+  readonly #storage: string;
   readonly #agents: ReadonlyMap<string, number>;
   readonly #streams = new Map<number, ServerResponse>();
   /** When each has begun, by its key. */
   readonly #images = new Map<string, number>();
 
-  constructor(layout: Layout, secret: string) {
+  constructor(layout: Layout, secret: string, storage: string) {
     this.#layout = layout;
     this.#secret = secret;
+    this.#storage = storage;
     const all = Array.from(
       { length: layout.agents },
       (_, agent) => [layout.addressOf(agent), agent] as const,
@@ -123,15 +134,15 @@ export class SimulatedAgents {
     if (!signed.ok) response.writeHead(401).end();
     else if (url === '/v1/events') this.#stream(agent, response);
     else {
-      const answer = url === '/v1/stats' ? stats : this.#operation(url);
+      const answer = url === '/v1/stats' ? stats : this.#operation(url, body);
       response
         .writeHead(answer === null ? 404 : 200, { 'content-type': 'application/json' })
         .end(JSON.stringify(answer));
     }
   }
 
-  /** Archives are always up to date, and an image takes a fixed time. */
-  #operation(url: string): OperationView | null {
+  /** Archives are always up to date, no image is missing, and a new one takes a fixed time. */
+  #operation(url: string, body: string): OperationView | null {
     const key = /^\/v1\/operations\/([^?]+)/.exec(url)?.[1];
     if (key === undefined) return null;
     const running = { key, state: 'running', result: null, error: null } as const;
@@ -139,6 +150,10 @@ export class SimulatedAgents {
       const facts = { gtids: '', committedAt: 0, missing: '', storedAt: Date.now(), error: '' };
       return { ...running, kind: 'archive-logs', progress: { doing: 'archiving', done: 0, total: 0, facts } };
     }
+    const order: unknown = body === '' ? null : JSON.parse(body);
+    if (Check(SearchOrder, order))
+      return { ...running, kind: order.kind, progress: null, state: 'done', result: [] };
+    if (Check(ImageOrder, order)) this.#storeManifest(order.request.place.folder, key);
     const began = this.#images.get(key) ?? Date.now();
     this.#images.set(key, began);
     const view = {
@@ -148,6 +163,13 @@ export class SimulatedAgents {
     };
     const result = { id: key, takenAt: now(), gtids: '', bytes: 1, newBytes: 1, kept: [key] };
     return view.progress.done < imageMs ? view : { ...view, state: 'done', result };
+  }
+
+  /** The manager looks for it before it records a backup. */
+  #storeManifest(folder: string, image: string): void {
+    const directory = join(this.#storage, folder, 'images', image);
+    mkdirSync(directory, { recursive: true });
+    writeFileSync(join(directory, 'manifest'), image);
   }
 
   #stream(agent: number, response: ServerResponse): void {

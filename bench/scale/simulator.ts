@@ -19,7 +19,7 @@ let lastExit: { readonly shard: number; readonly at: number } | undefined;
 
 async function listen(order: SimulatorOrder & { readonly kind: 'listen' }): Promise<Machines> {
   const layout = new Layout(order.agents);
-  const agents = new SimulatedAgents(layout, order.secret);
+  const agents = new SimulatedAgents(layout, order.secret, order.storage);
   const mysql = new SimulatedMysql(layout, order);
   await mysql.listen();
   await simulatePostgres(layout, order, mysql);
