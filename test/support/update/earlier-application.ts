@@ -12,6 +12,8 @@ export class EarlierApplication {
   /** The ids of the rows that have stayed in all tables. */
   readonly kept: number[] = [];
   readonly #client: Client;
+  /** While a node runs extension 1.2, whose scans lock rows that they do not change. */
+  static expectsDeadlocks = false;
   readonly #name: string;
   #goesOn = true;
   #writing: Promise<void> = Promise.resolve();
@@ -34,7 +36,7 @@ export class EarlierApplication {
   }
 
   /** @param code the error that the statement must have */
-  async rows(sql: string, code?: string): Promise<readonly Row[]> {
+  async rows(sql: string, code?: string, retries = 5): Promise<readonly Row[]> {
     const where = `${this.#name}: ${sql}`;
     try {
       const { rows } = await this.#client.query<Row>(sql);
@@ -42,6 +44,8 @@ export class EarlierApplication {
       return rows;
     } catch (error) {
       if (!(error instanceof DatabaseError)) throw error;
+      if (error.code === '40P01' && EarlierApplication.expectsDeadlocks && retries > 0)
+        return this.rows(sql, code, retries - 1);
       expect.soft(error.code, `${where}: ${error.message}`).toBe(code);
       return [];
     }

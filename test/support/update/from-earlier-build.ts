@@ -107,6 +107,7 @@ export function testUpdateFrom({ commit, extension, hostaddr }: EarlierVersion):
   });
 
   test('applications work during the update, and the manager renews the indexes', async () => {
+    EarlierApplication.expectsDeadlocks = extension === '1.2';
     for (const session of [first, second]) session.startWriting();
     await site.update();
     first = await restartNode(1, first);
@@ -121,6 +122,7 @@ export function testUpdateFrom({ commit, extension, hostaddr }: EarlierVersion):
     // The other node would read the sentinel as a number.
     await first.rows(special, '22003');
     second = await restartNode(2, second);
+    EarlierApplication.expectsDeadlocks = false;
     await expect.poll(doctorsReport, patiently).not.toMatch(renewing);
     await expectRenewed(await connect('1', 1));
     await first.rows(special);
