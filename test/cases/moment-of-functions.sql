@@ -406,3 +406,39 @@ B: begin; update t set n = n; update s set v = v + 1
 update t set n = (select v from s where s.id = t.id), b = true
 B: commit
 select * from t
+
+-- case: caught-error-altered-twice
+create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
+create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
+create or replace function f(i int) returns int stable language plpgsql as $$ declare r int; begin select v into r from s where id = i; if i = 1 then raise no_data_found; end if; return r; exception when no_data_found then return -1; end $$
+B: select pg_advisory_lock(1), pg_advisory_lock(2)
+select pg_advisory_xact_lock(1)::text, f(1), pg_advisory_xact_lock(2)::text, f(2)
+B: alter table o add z int
+B: select pg_advisory_unlock(1)
+B: select pg_sleep(0.3)::text
+B: alter table s drop constraint s_pkey
+B: select pg_advisory_unlock(2)
+
+-- case: grant-meanwhile-function-leaves-snapshot
+create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
+create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
+create function w(i int) returns int stable language plpgsql as $$ begin perform pg_advisory_xact_lock(1); return i + (select v from s where id = 1); end $$
+B: select pg_advisory_lock(1)
+select w(o.id), (select v from s where s.id = o.id) from o
+B: grant select on s to public
+B: update s set v = v + 1
+B: select pg_advisory_unlock(1)
+
+-- case: grant-ends-moment-of-subquery-by-join
+create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
+insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
+create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
+create table z (id int primary key)
+create function w(i int) returns int stable language plpgsql as $$ begin perform pg_advisory_xact_lock(1); return i + (select count(*) from z) + (select count(*) from z where id > 1); end $$
+B: select pg_advisory_lock(1)
+select (select v from s where s.id = x) from (select w(1) x offset 0) q, o where o.id = 1
+B: grant select on z to public
+B: update s set v = v + 1
+B: select pg_advisory_unlock(1)

@@ -7,7 +7,7 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "catalog/pg_attribute.h"
-#include "catalog/pg_class.h"
+#include "catalog/pg_constraint.h"
 #include "catalog/pg_foreign_table.h"
 #include "catalog/pg_index.h"
 #include "common/hashfn.h"
@@ -22,15 +22,17 @@ struct KlusterLaterTables
 	const EState *estate;
 	uint64 changes; /* of the catalogs, before the snapshots */
 	List *unfit;
-	List *fit; /* and locked since they were compared */
+	List *fit;
+	uint64 fit_changes; /* when these were compared; an error that is caught releases their locks */
 };
 
+/* Not pg_class: its row changes with privileges and the like, which the shard does not have. */
 static const struct
 {
 	Oid id;
 	Oid index;
 	AttrNumber table;
-} catalogs[] = {{RelationRelationId, ClassOidIndexId, Anum_pg_class_oid},
+} catalogs[] = {{ConstraintRelationId, ConstraintRelidTypidNameIndexId, Anum_pg_constraint_conrelid},
 				{ForeignTableRelationId, ForeignTableRelidIndexId, Anum_pg_foreign_table_ftrelid},
 				{AttributeRelationId, AttributeRelidNumIndexId, Anum_pg_attribute_attrelid},
 				{IndexRelationId, IndexIndrelidIndexId, Anum_pg_index_indrelid}};
@@ -40,7 +42,7 @@ kluster_watch_later_tables(const EState *estate)
 {
 	KlusterLaterTables *tables = MemoryContextAlloc(estate->es_query_cxt, sizeof(KlusterLaterTables));
 
-	*tables = (KlusterLaterTables){estate, kluster_catalog_changes(), NIL, NIL};
+	*tables = (KlusterLaterTables){estate, kluster_catalog_changes(), NIL, NIL, 0};
 	kluster_note_hidden_tables(tables);
 	return tables;
 }
@@ -54,7 +56,7 @@ kluster_note_hidden_tables(KlusterLaterTables *tables)
 	MemoryContextSwitchTo(caller);
 }
 
-/* Of the versions of these rows, which ANALYZE keeps. `snapshot`: NULL for the newest ones. */
+/* Of the versions of these rows. `snapshot`: NULL for the newest ones. */
 static uint64
 digest_of(Oid relid, Snapshot snapshot)
 {
@@ -85,6 +87,12 @@ is_as_in_snapshots(KlusterLaterTables *tables, Oid relid)
 
 	if (list_member_oid(tables->unfit, relid))
 		return false;
+	if (tables->fit_changes != kluster_catalog_changes())
+	{
+		list_free(tables->fit);
+		tables->fit = NIL;
+		tables->fit_changes = kluster_catalog_changes();
+	}
 	if (tables->changes == kluster_catalog_changes() || list_member_oid(tables->fit, relid))
 		return true;
 	is_same = digest_of(relid, tables->estate->es_snapshot) == digest_of(relid, NULL);

@@ -8,7 +8,6 @@
 #include "common/pg_prng.h"
 #include "utils/lsyscache.h"
 #include "utils/hsearch.h"
-#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
