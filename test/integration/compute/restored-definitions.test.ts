@@ -263,11 +263,15 @@ test('the interrupted statement is undone, and new objects use the shard numbers
 test('a compute node that is added later gets the same state, also after an interruption', async () => {
   const three = await startSecondComputeNode(dst, 13, 15_624, simpleTextSearch);
   const superuser = await three.session();
-  for (let killed = 0; killed < 3 && (await first(superuser, followed)) !== true; await sleep(5)) {
+  // The wait gives up on an entry that has failed three times, so each kill needs another position.
+  const killedAt = new Set();
+  for (; killedAt.size < 3 && (await first(superuser, followed)) !== true; await sleep(5)) {
+    const position = await first(superuser, 'SELECT applied::text FROM kluster.ddl_position()');
+    if (killedAt.has(position)) continue;
     const { rowCount } = await superuser.query(
       "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'kluster applier'",
     );
-    killed += rowCount ?? 0;
+    if (rowCount !== 0) killedAt.add(position);
   }
   await arrived(three.address, upTo);
   for (const node of [three, ...nodes]) {
