@@ -12,7 +12,7 @@ import { works, type Size, type Work } from './tenants/work.ts';
 /** An application with many tenants on distributed tables with every default, beside PostgreSQL and the server of `--peer`. */
 const computeNodes = 2;
 const sizes = { full: { tenants: 200, repetitions: 200 }, quick: { tenants: 4, repetitions: 10 } } as const;
-const moreShards = { full: [4, 8], quick: [] } as const;
+const moreShards = { full: [4, 8], quick: [3] } as const;
 /** Of each of these shards, whose tables stay small. */
 const cacheMegabytes = 64;
 const mostForGlobalKey = 2;

@@ -41,11 +41,10 @@ export async function createCluster(
     comps: String(computeNodes),
     innodb_size: String(megabytes),
   });
-  const cluster = ['--cluster', String(Number(job.attachment?.['cluster_id']))];
-  const { host, ...account } = loginAt(await installation.urlOf(...cluster));
-  const otherPorts: number[] = [];
-  for (let node = 2; node <= computeNodes; node += 1)
-    otherPorts.push(loginAt(await installation.urlOf(...cluster, '--comp', `comp${String(node)}`)).port);
+  const id = String(Number(job.attachment?.['cluster_id']));
+  const { host, ...account } = loginAt(await installation.urlOf('--cluster', id));
+  const { comps } = await installation.client.cluster(id);
+  const otherPorts = comps.map(({ port }) => port).filter((port) => port !== account.port);
   return Subject.at(name, { hostaddr: host, ...account, ...local, otherPorts });
 }
 
