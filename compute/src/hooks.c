@@ -829,7 +829,10 @@ static void
 at_release(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *argument)
 {
 	if (!is_commit)
+	{
 		kluster_abort_scans(CurrentResourceOwner);
+		kluster_abort_moment(CurrentResourceOwner);
+	}
 	if (phase != RESOURCE_RELEASE_AFTER_LOCKS)
 		return;
 	if (is_top_level)

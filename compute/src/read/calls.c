@@ -119,9 +119,15 @@ count_in_plan(PlanState *node, void *context)
 
 	/* For an update only the STABLE ones count, which need the moment of the statement. */
 	if (IsA(node, ModifyTableState) && change->operation != CMD_DELETE)
+	{
 		count_in_checks(change->rootResultRelInfo->ri_RelationDesc,
 						change->operation != CMD_INSERT &&
 							(change->mt_merge_subcommands & MERGE_INSERT) == 0);
+		/* A partition can have checks of its own. */
+		for (int i = 0; i < change->mt_nrels; i++)
+			if (&change->resultRelInfo[i] != change->rootResultRelInfo)
+				count_in_checks(change->resultRelInfo[i].ri_RelationDesc, true);
+	}
 	if (IsA(node, ValuesScanState))
 		(void) count_in_expression((Node *) ((ValuesScan *) node->plan)->values_lists, NULL);
 	return planstate_tree_walker(node, count_in_plan, NULL);

@@ -35,6 +35,9 @@
 /* The query that has the snapshots; NULL: none. */
 static EState *owner = NULL;
 
+/* What holds its snapshot of PostgreSQL. */
+static ResourceOwner owner_resources = NULL;
+
 /* It is only choosing its partitions, so its scans are not ready. */
 static bool is_owner_starting = false;
 
@@ -46,6 +49,7 @@ static KlusterLaterTables *later_tables = NULL;
 
 /* The innermost query with functions of users that PostgreSQL is just starting. */
 static const QueryDesc *starting = NULL;
+static ResourceOwner starting_resources = NULL;
 
 static void
 forget_owner(void *estate)
@@ -54,8 +58,16 @@ forget_owner(void *estate)
 		owner = NULL;
 }
 
+/* The memory of a failed cursor or SQL function stays, and another snapshot can get the address that shares_snapshots() compares. */
+void
+kluster_abort_moment(ResourceOwner resources)
+{
+	if (resources == owner_resources)
+		owner = NULL;
+}
+
 static void
-become_owner(EState *estate)
+become_owner(EState *estate, ResourceOwner resources)
 {
 	MemoryContextCallback *forget = MemoryContextAlloc(estate->es_query_cxt, sizeof(*forget));
 
@@ -63,6 +75,7 @@ become_owner(EState *estate)
 	forget->arg = estate;
 	MemoryContextRegisterResetCallback(estate->es_query_cxt, forget);
 	owner = estate;
+	owner_resources = resources;
 	later_tables = NULL;
 	is_owner_starting = is_owner_finished = false;
 	/* A later query must not see an older state. */
@@ -219,7 +232,7 @@ begin_query(EState *estate, bool is_cursor)
 	else
 		kluster_take_statement_snapshots(shards, NIL, is_cursor ? KLUSTER_READ_LATER : KLUSTER_READ_AT_ONCE,
 										 before_end);
-	become_owner(estate);
+	become_owner(estate, ((KlusterScan *) linitial(scans))->owner);
 }
 
 static bool
@@ -253,16 +266,20 @@ wants_moment_for_functions(const EState *estate)
 		   (kluster_consistent_reads == KLUSTER_CONSISTENT_ON || !kluster_may_use_replicas());
 }
 
-/* The shards of functions are optional, so that one that is down fails only the calls that read it. */
+/*
+ * The shards of functions are optional, so that one that is down fails only the calls that read it. Even a single snapshot begins
+ * now: the statement can wait before a function reads.
+ */
 static void
-begin_with_functions(EState *estate, List *needed, List *called, KlusterSnapshotUse use)
+begin_with_functions(EState *estate, ResourceOwner resources, List *needed, List *called,
+					 KlusterSnapshotUse use)
 {
 	KlusterLaterTables *tables = kluster_watch_later_tables(estate);
 
 	kluster_take_statement_snapshots(needed, called,
 									 only_reads(estate->es_plannedstmt) ? use : KLUSTER_READ_BESIDE_WRITES,
 									 before_end);
-	become_owner(estate);
+	become_owner(estate, resources);
 	later_tables = tables;
 	kluster_note_hidden_tables(tables);
 }
@@ -288,8 +305,12 @@ join_caller(const List *scans)
 	const ListCell *cell;
 
 	foreach(cell, scans)
-		fits =
-			fits && kluster_are_as_in_snapshots(later_tables, ((const KlusterScan *) lfirst(cell))->relids);
+	{
+		const KlusterScan *scan = lfirst(cell);
+
+		fits = fits &&
+			   kluster_are_as_in_snapshots(later_tables, kluster_reading_shard(scan->shard), scan->relids);
+	}
 	if (fits)
 		return;
 	if (list_length(scans) == 1 && !((const KlusterScan *) linitial(scans))->repeats)
@@ -302,6 +323,7 @@ void
 kluster_start_with_moment(QueryDesc *query, int flags, void (*start)(QueryDesc *query, int flags))
 {
 	const QueryDesc *outer = starting;
+	ResourceOwner outer_resources = starting_resources;
 
 	/* It lists the functions of users. */
 	if (query->plannedstmt->invalItems == NIL)
@@ -310,6 +332,7 @@ kluster_start_with_moment(QueryDesc *query, int flags, void (*start)(QueryDesc *
 		return;
 	}
 	starting = query;
+	starting_resources = CurrentResourceOwner;
 	PG_TRY();
 	{
 		start(query, flags);
@@ -317,6 +340,7 @@ kluster_start_with_moment(QueryDesc *query, int flags, void (*start)(QueryDesc *
 	PG_FINALLY();
 	{
 		starting = outer;
+		starting_resources = outer_resources;
 	}
 	PG_END_TRY();
 }
@@ -350,11 +374,9 @@ begin_early(EState *estate, const List *scans, KlusterCalls calls)
 		scan->may_follow_wait |= statement->hasModifyingCTE;
 	}
 	if (called != NIL)
-		begin_with_functions(estate, shards_of(unconstify(List *, scans), false, true),
+		begin_with_functions(estate, CurrentResourceOwner, shards_of(unconstify(List *, scans), false, true),
 							 list_concat_unique_oid(called, searched_shards(estate)),
-							 calls.volatiles > 0	  ? KLUSTER_READ_BESIDE_WRITES
-							 : kluster_opens_cursor() ? KLUSTER_READ_LATER
-													  : KLUSTER_READ_AT_ONCE);
+							 calls.volatiles > 0 ? KLUSTER_READ_BESIDE_WRITES : KLUSTER_READ_LATER);
 }
 
 void
@@ -373,7 +395,8 @@ kluster_begin_moment(EState *estate, KlusterCalls calls, bool is_outermost)
 	else if (!yields && chooses_partitions(estate) && wants_moment_for_functions(estate) &&
 			 (scans != NIL || called_shards(estate, calls) != NIL))
 	{
-		begin_with_functions(starting->estate, NIL, kluster_readable_shards(), KLUSTER_READ_LATER);
+		begin_with_functions(starting->estate, starting_resources, NIL, kluster_readable_shards(),
+							 KLUSTER_READ_LATER);
 		is_owner_starting = true;
 	}
 	if (owner != estate && shares_snapshots(estate) && later_tables != NULL)
@@ -461,12 +484,7 @@ connection_of(KlusterScan *scan, KlusterAccess access)
 		kluster_must_read_outside(scan->relids, estate->es_snapshot->curcid))
 		return kluster_ddl_connection(shard);
 	if (access == KLUSTER_READ && shares_snapshots(estate))
-	{
-		/* A single snapshot begins with the first message. */
-		if (later_tables != NULL && !kluster_cached_connection(KLUSTER_DATA, shard)->begun)
-			kluster_note_hidden_tables(later_tables);
 		return kluster_connection_in_snapshot(shard);
-	}
 	replica = access == KLUSTER_READ && scan->candidates == NULL ? replica_for(shard) : NULL;
 	return replica != NULL ? replica : kluster_connection(shard, access);
 }

@@ -1,7 +1,10 @@
 /*
- * later_tables.c: compares the rows that describe a table in the catalogs, as the statement sees them and as they are.
+ * later_tables.c: compares the rows that describe a table in the catalogs, as the statement sees them and as they are. TRUNCATE and DDL
+ * that was rolled back leave no trace there, so after any DDL the shard is asked too.
  */
 #include "postgres.h"
+
+#include <mysqld_error.h>
 
 #include "access/genam.h"
 #include "access/htup_details.h"
@@ -15,15 +18,29 @@
 
 #include "base/catalog_cache.h"
 #include "cluster/locks/hidden_tables.h"
+#include "read/deparse.h"
 #include "read/expressions/later_tables.h"
+#include "remote/connection.h"
+#include "remote/connections/failure.h"
+#include "remote/statements/statement.h"
+#include "remote/transactions/snapshot.h"
+#include "table/table_shape.h"
+#include "topology/freshness.h"
+
+/* Each differs after DDL. */
+typedef struct Marks
+{
+	uint64 catalogs;
+	int64 shards;
+} Marks;
 
 struct KlusterLaterTables
 {
 	const EState *estate;
-	uint64 changes; /* of the catalogs, before the snapshots */
+	Marks before; /* the snapshots */
 	List *unfit;
 	List *fit;
-	uint64 fit_changes; /* when these were compared; an error that is caught releases their locks */
+	Marks compared; /* for these; an error that is caught releases their locks */
 };
 
 /* Not pg_class: its row changes with privileges and the like, which the shard does not have. */
@@ -37,12 +54,18 @@ static const struct
 				{AttributeRelationId, AttributeRelidNumIndexId, Anum_pg_attribute_attrelid},
 				{IndexRelationId, IndexIndrelidIndexId, Anum_pg_index_indrelid}};
 
+static Marks
+present_marks(void)
+{
+	return (Marks){kluster_catalog_changes(), kluster_defined_at()};
+}
+
 KlusterLaterTables *
 kluster_watch_later_tables(const EState *estate)
 {
 	KlusterLaterTables *tables = MemoryContextAlloc(estate->es_query_cxt, sizeof(KlusterLaterTables));
 
-	*tables = (KlusterLaterTables){estate, kluster_catalog_changes(), NIL, NIL, 0};
+	*tables = (KlusterLaterTables){estate, present_marks(), NIL, NIL, {0}};
 	kluster_note_hidden_tables(tables);
 	return tables;
 }
@@ -80,22 +103,45 @@ digest_of(Oid relid, Snapshot snapshot)
 }
 
 static bool
-is_as_in_snapshots(KlusterLaterTables *tables, Oid relid)
+is_too_new(KlusterConnection *connection)
 {
+	return kluster_error_code(connection) == ER_TABLE_DEF_CHANGED;
+}
+
+static bool
+can_be_read(uint32 shard, Oid relid)
+{
+	StringInfoData sql;
+
+	initStringInfo(&sql);
+	appendStringInfoString(&sql, "SELECT 1 INTO @kluster_held FROM ");
+	kluster_append_table(&sql, kluster_table(relid));
+	appendStringInfoString(&sql, " LIMIT 1");
+	return kluster_execute_unless(kluster_has_snapshots_aside() ? kluster_snapshot_aside(shard)
+																: kluster_connection_in_snapshot(shard),
+								  sql.data, NULL, is_too_new);
+}
+
+static bool
+is_as_in_snapshots(KlusterLaterTables *tables, uint32 shard, Oid relid)
+{
+	Marks now = present_marks();
 	bool is_same;
 	MemoryContext caller;
 
 	if (list_member_oid(tables->unfit, relid))
 		return false;
-	if (tables->fit_changes != kluster_catalog_changes())
+	if (tables->compared.catalogs != now.catalogs || tables->compared.shards != now.shards)
 	{
 		list_free(tables->fit);
 		tables->fit = NIL;
-		tables->fit_changes = kluster_catalog_changes();
+		tables->compared = now;
 	}
-	if (tables->changes == kluster_catalog_changes() || list_member_oid(tables->fit, relid))
+	if (list_member_oid(tables->fit, relid))
 		return true;
-	is_same = digest_of(relid, tables->estate->es_snapshot) == digest_of(relid, NULL);
+	is_same = (tables->before.catalogs == now.catalogs ||
+			   digest_of(relid, tables->estate->es_snapshot) == digest_of(relid, NULL)) &&
+			  (tables->before.shards == now.shards || can_be_read(shard, relid));
 	caller = MemoryContextSwitchTo(tables->estate->es_query_cxt);
 	if (is_same)
 		tables->fit = lappend_oid(tables->fit, relid);
@@ -106,12 +152,12 @@ is_as_in_snapshots(KlusterLaterTables *tables, Oid relid)
 }
 
 bool
-kluster_are_as_in_snapshots(KlusterLaterTables *tables, const List *relids)
+kluster_are_as_in_snapshots(KlusterLaterTables *tables, uint32 shard, const List *relids)
 {
 	const ListCell *cell;
 
 	foreach(cell, relids)
-		if (!is_as_in_snapshots(tables, lfirst_oid(cell)))
+		if (!is_as_in_snapshots(tables, shard, lfirst_oid(cell)))
 			return false;
 	return true;
 }

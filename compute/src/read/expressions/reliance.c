@@ -117,14 +117,45 @@ is_plain_name(const char *argument)
 	return *argument == ')' || *argument == ',';
 }
 
+/* `as_field`: only those that can be called like a column, as in `item.price`. */
 static void
-note_namesakes(Search *search, const char *name)
+note_namesakes(Search *search, const char *name, bool as_field)
 {
 	CatCList *namesakes = SearchSysCacheList1(PROCNAMEARGSNSP, CStringGetDatum(name));
 
 	for (int i = 0; i < namesakes->n_members; i++)
-		(void) note_function(((Form_pg_proc) GETSTRUCT(&namesakes->members[i]->tuple))->oid, search);
+	{
+		Form_pg_proc form = (Form_pg_proc) GETSTRUCT(&namesakes->members[i]->tuple);
+
+		if (!as_field || (form->oid >= FirstNormalObjectId && form->pronargs > 0 &&
+						  type_is_rowtype(form->proargtypes.values[0])))
+			(void) note_function(form->oid, search);
+	}
 	ReleaseSysCacheList(namesakes);
+}
+
+/* They can have any characters. A quote in a literal or comment would shift the pairs, so each one counts as a beginning. */
+static void
+note_quoted_names(Search *search, const char *text)
+{
+	for (const char *at = strchr(text, '"'); at != NULL; at = strchr(at + 1, '"'))
+	{
+		char name[NAMEDATALEN];
+		int length = 0;
+		const char *end = at + 1;
+		bool is_qualified = at > text && at[-1] == '.';
+
+		for (; *end != '\0' && (*end != '"' || end[1] == '"') && length < NAMEDATALEN - 1;
+			 end += *end == '"' ? 2 : 1)
+			name[length++] = *end;
+		name[length] = '\0';
+		if (*end != '"' || length == 0)
+			continue;
+		end += 1 + strspn(end + 1, BLANKS);
+		note_name(search, pstrdup(name), !is_qualified && *end != '.' && !search->has_own_path);
+		if (*end == '(' || is_qualified)
+			note_namesakes(search, name, *end != '(');
+	}
 }
 
 static void
@@ -160,9 +191,10 @@ note_text(Search *search, const char *text)
 			search->found.hides_sequence |= !is_plain_name(at + 1 + strspn(at + 1, BLANKS));
 		if (*at == '(' && strcmp(word, "current_setting") == 0)
 			note_written_setting(search, at + 1 + strspn(at + 1, BLANKS));
-		else if (*at == '(')
-			note_namesakes(search, word);
+		else if (*at == '(' || is_qualified)
+			note_namesakes(search, word, *at != '(');
 	}
+	note_quoted_names(search, text);
 }
 
 static bool
@@ -190,11 +222,15 @@ note_body(Search *search, HeapTuple function)
 	bool had_own_path = search->has_own_path;
 	bool is_text;
 	Datum body = SysCacheGetAttr(PROCOID, function, Anum_pg_proc_prosqlbody, &is_text);
+	bool lacks_defaults;
+	Datum defaults = SysCacheGetAttr(PROCOID, function, Anum_pg_proc_proargdefaults, &lacks_defaults);
 
 	check_stack_depth();
 	search->found.is_opaque |= strcmp(language, "sql") != 0 && strcmp(language, "plpgsql") != 0;
 	for (int i = 0; i < form->pronargs; i++)
 		search->found.has_times |= kluster_may_hold_times(form->proargtypes.values[i]);
+	if (!lacks_defaults)
+		(void) note_node(stringToNode(TextDatumGetCString(defaults)), search);
 	search->has_own_path |= sets_path(function);
 	if (is_text)
 		note_text(search,

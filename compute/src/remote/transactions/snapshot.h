@@ -24,7 +24,7 @@ extern void kluster_give_up_snapshots(void);
 typedef enum KlusterSnapshotUse
 {
 	KLUSTER_READ_AT_ONCE,
-	KLUSTER_READ_LATER,		   /* by a cursor */
+	KLUSTER_READ_LATER,		   /* by a cursor or a function */
 	KLUSTER_READ_BESIDE_WRITES /* or locks of the same statement */
 } KlusterSnapshotUse;
 
