@@ -36,6 +36,7 @@
 #include "base/caught.h"
 #include "base/compat.h"
 #include "base/ddl_settings.h"
+#include "base/failed_queries.h"
 #include "base/wait_note.h"
 #include "cluster/advisory/advisory.h"
 #include "cluster/calls/direct_calls.h"
@@ -338,6 +339,24 @@ check_permissions(KLUSTER_PERMISSION_PARAMETERS, bool raises)
 		   kluster_permits_parts(permissions, raises) && kluster_permits_own_tables(permissions, raises);
 }
 
+/* A query can fail while it starts, when some of its nodes have begun. */
+static void
+start_nodes(QueryDesc *query, int flags)
+{
+	PG_TRY();
+	{
+		next_start(query, flags);
+	}
+	PG_CATCH();
+	{
+		if (query->estate != NULL)
+			kluster_watch_query(query->estate);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	kluster_watch_query(query->estate);
+}
+
 static void
 start_plan(QueryDesc *query, int flags, bool is_outermost)
 {
@@ -346,7 +365,7 @@ start_plan(QueryDesc *query, int flags, bool is_outermost)
 	kluster_check_row_security(query->plannedstmt);
 	if (flags & EXEC_FLAG_EXPLAIN_ONLY)
 	{
-		next_start(query, flags);
+		start_nodes(query, flags);
 		kluster_start_key_filters(query, flags);
 		return;
 	}
@@ -371,7 +390,7 @@ start_plan(QueryDesc *query, int flags, bool is_outermost)
 
 	/* PostgreSQL prepares the functions of the query here, and access_object() counts them. */
 	calls = kluster_calls_since((KlusterCalls){0});
-	kluster_start_with_moment(query, flags, next_start);
+	kluster_start_with_moment(query, flags, start_nodes);
 	kluster_count_late_calls(query->planstate);
 	calls = kluster_calls_since(calls);
 
@@ -828,11 +847,10 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 static void
 at_release(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *argument)
 {
+	if (!is_commit && CurrentResourceOwner == TopTransactionResourceOwner)
+		kluster_abort_held_cursors();
 	if (!is_commit)
-	{
-		kluster_abort_scans(CurrentResourceOwner);
-		kluster_abort_moment(CurrentResourceOwner);
-	}
+		kluster_end_failed_queries(CurrentResourceOwner);
 	if (phase != RESOURCE_RELEASE_AFTER_LOCKS)
 		return;
 	if (is_top_level)

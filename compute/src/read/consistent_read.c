@@ -35,9 +35,6 @@
 /* The query that has the snapshots; NULL: none. */
 static EState *owner = NULL;
 
-/* What holds its snapshot of PostgreSQL. */
-static ResourceOwner owner_resources = NULL;
-
 /* It is only choosing its partitions, so its scans are not ready. */
 static bool is_owner_starting = false;
 
@@ -49,7 +46,6 @@ static KlusterLaterTables *later_tables = NULL;
 
 /* The innermost query with functions of users that PostgreSQL is just starting. */
 static const QueryDesc *starting = NULL;
-static ResourceOwner starting_resources = NULL;
 
 static void
 forget_owner(void *estate)
@@ -58,16 +54,8 @@ forget_owner(void *estate)
 		owner = NULL;
 }
 
-/* The memory of a failed cursor or SQL function stays, and another snapshot can get the address that shares_snapshots() compares. */
-void
-kluster_abort_moment(ResourceOwner resources)
-{
-	if (resources == owner_resources)
-		owner = NULL;
-}
-
 static void
-become_owner(EState *estate, ResourceOwner resources)
+become_owner(EState *estate)
 {
 	MemoryContextCallback *forget = MemoryContextAlloc(estate->es_query_cxt, sizeof(*forget));
 
@@ -75,7 +63,6 @@ become_owner(EState *estate, ResourceOwner resources)
 	forget->arg = estate;
 	MemoryContextRegisterResetCallback(estate->es_query_cxt, forget);
 	owner = estate;
-	owner_resources = resources;
 	later_tables = NULL;
 	is_owner_starting = is_owner_finished = false;
 	/* A later query must not see an older state. */
@@ -232,7 +219,7 @@ begin_query(EState *estate, bool is_cursor)
 	else
 		kluster_take_statement_snapshots(shards, NIL, is_cursor ? KLUSTER_READ_LATER : KLUSTER_READ_AT_ONCE,
 										 before_end);
-	become_owner(estate, ((KlusterScan *) linitial(scans))->owner);
+	become_owner(estate);
 }
 
 static bool
@@ -271,15 +258,14 @@ wants_moment_for_functions(const EState *estate)
  * now: the statement can wait before a function reads.
  */
 static void
-begin_with_functions(EState *estate, ResourceOwner resources, List *needed, List *called,
-					 KlusterSnapshotUse use)
+begin_with_functions(EState *estate, List *needed, List *called, KlusterSnapshotUse use)
 {
 	KlusterLaterTables *tables = kluster_watch_later_tables(estate);
 
 	kluster_take_statement_snapshots(needed, called,
 									 only_reads(estate->es_plannedstmt) ? use : KLUSTER_READ_BESIDE_WRITES,
 									 before_end);
-	become_owner(estate, resources);
+	become_owner(estate);
 	later_tables = tables;
 	kluster_note_hidden_tables(tables);
 }
@@ -323,7 +309,6 @@ void
 kluster_start_with_moment(QueryDesc *query, int flags, void (*start)(QueryDesc *query, int flags))
 {
 	const QueryDesc *outer = starting;
-	ResourceOwner outer_resources = starting_resources;
 
 	/* It lists the functions of users. */
 	if (query->plannedstmt->invalItems == NIL)
@@ -332,7 +317,6 @@ kluster_start_with_moment(QueryDesc *query, int flags, void (*start)(QueryDesc *
 		return;
 	}
 	starting = query;
-	starting_resources = CurrentResourceOwner;
 	PG_TRY();
 	{
 		start(query, flags);
@@ -340,7 +324,6 @@ kluster_start_with_moment(QueryDesc *query, int flags, void (*start)(QueryDesc *
 	PG_FINALLY();
 	{
 		starting = outer;
-		starting_resources = outer_resources;
 	}
 	PG_END_TRY();
 }
@@ -374,7 +357,7 @@ begin_early(EState *estate, const List *scans, KlusterCalls calls)
 		scan->may_follow_wait |= statement->hasModifyingCTE;
 	}
 	if (called != NIL)
-		begin_with_functions(estate, CurrentResourceOwner, shards_of(unconstify(List *, scans), false, true),
+		begin_with_functions(estate, shards_of(unconstify(List *, scans), false, true),
 							 list_concat_unique_oid(called, searched_shards(estate)),
 							 calls.volatiles > 0 ? KLUSTER_READ_BESIDE_WRITES : KLUSTER_READ_LATER);
 }
@@ -395,8 +378,7 @@ kluster_begin_moment(EState *estate, KlusterCalls calls, bool is_outermost)
 	else if (!yields && chooses_partitions(estate) && wants_moment_for_functions(estate) &&
 			 (scans != NIL || called_shards(estate, calls) != NIL))
 	{
-		begin_with_functions(starting->estate, starting_resources, NIL, kluster_readable_shards(),
-							 KLUSTER_READ_LATER);
+		begin_with_functions(starting->estate, NIL, kluster_readable_shards(), KLUSTER_READ_LATER);
 		is_owner_starting = true;
 	}
 	if (owner != estate && shares_snapshots(estate) && later_tables != NULL)

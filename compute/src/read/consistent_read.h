@@ -25,9 +25,6 @@ extern void kluster_begin_moment(EState *estate, KlusterCalls calls, bool is_out
 /* Before its AFTER triggers. Ends the snapshots of a query that has no scan to do this. */
 extern void kluster_finish_moment(EState *estate);
 
-/* Call it when these resources are released after an error. A query that they belong to has no snapshots from then on. */
-extern void kluster_abort_moment(ResourceOwner resources);
-
 /* Has this query snapshots aside on all these shards? */
 extern bool kluster_holds_snapshots_aside(const EState *estate, const List *shards);
 

@@ -820,23 +820,6 @@ kluster_commit_scan_level(int level)
 	}
 }
 
-void
-kluster_abort_scans(ResourceOwner owner)
-{
-	dlist_iter at;
-
-	if (owner == TopTransactionResourceOwner)
-		kluster_abort_held_cursors();
-
-	dlist_foreach(at, &open_scans)
-	{
-		KlusterScan *scan = dlist_container(KlusterScan, link, at.cur);
-
-		if (scan->owner == owner)
-			scan->done = true;
-	}
-}
-
 bool
 kluster_fetch_scan(KlusterScan *scan, char ***values, unsigned long **lengths)
 {

@@ -119,9 +119,6 @@ extern bool kluster_has_repeated_scan(PlanState *node);
 /* When a subtransaction is committed, its scans belong to the outer one. */
 extern void kluster_commit_scan_level(int level);
 
-/* A cursor that has failed keeps its scans, but not their resources. So nobody may start them any more. */
-extern void kluster_abort_scans(ResourceOwner owner);
-
 /* For a scan whose rows nobody will ask for, while its statement goes on. */
 extern void kluster_abandon_scan(KlusterScan *scan);
 

@@ -55,8 +55,9 @@ kluster_outer_modifies(const EState *estate, Oid relid)
 	{
 		KlusterModify *modify = dlist_container(KlusterModify, link, at.cur);
 
-		if (modify->estate != estate && modify->batch != NULL && SubTransactionIsActive(modify->running_in) &&
-			RelationGetRelid(modify->relation) == relid && kluster_is_managed(relid))
+		if (modify->estate != estate && modify->batch != NULL &&
+			modify->running_in != InvalidSubTransactionId && RelationGetRelid(modify->relation) == relid &&
+			kluster_is_managed(relid))
 			outer = lappend(outer, modify);
 	}
 	return outer;
@@ -71,7 +72,7 @@ kluster_is_being_changed(Oid relid)
 	{
 		const KlusterModify *modify = dlist_container(KlusterModify, link, at.cur);
 
-		if (SubTransactionIsActive(modify->running_in) && RelationGetRelid(modify->relation) == relid)
+		if (modify->running_in != InvalidSubTransactionId && RelationGetRelid(modify->relation) == relid)
 			return true;
 	}
 	return false;

@@ -14,6 +14,7 @@
 #include "utils/snapmgr.h"
 
 #include "base/assertion.h"
+#include "base/failed_queries.h"
 #include "constraints/after_trigger.h"
 #include "read/read_ahead.h"
 #include "read/scan.h"
@@ -32,9 +33,8 @@ typedef struct Writer
 {
 	dlist_node link;
 	EState *estate;
-	int level;					 /* of its subtransaction */
-	SubTransactionId running_in; /* the memory of a failed SQL function can outlive its rollback */
-	bool is_sending;			 /* sending can run queries itself */
+	int level;		 /* of its subtransaction */
+	bool is_sending; /* sending can run queries itself */
 	bool may_batch;
 	bool calls_stable;	/* functions, which must not see its changes */
 	ErrorData *failure; /* of changes that were sent for an inner statement */
@@ -73,7 +73,6 @@ add_writer(EState *estate, bool may_batch)
 	KLUSTER_ASSERT(find(estate) == NULL);
 	*writer = (Writer){.estate = estate,
 					   .level = GetCurrentTransactionNestLevel(),
-					   .running_in = GetCurrentSubTransactionId(),
 					   .may_batch = may_batch,
 					   .forget = {forget, writer}};
 	dlist_push_tail(&writers, &writer->link);
@@ -166,7 +165,7 @@ send_outer_changes(CommandId command, const PlannedStmt *inner)
 	{
 		Writer *writer = dlist_container(Writer, link, at.cur);
 
-		if (!writer->is_sending && SubTransactionIsActive(writer->running_in) &&
+		if (!writer->is_sending &&
 			((command > writer->estate->es_output_cid && could_notice(inner, writer)) ||
 			 writer->level < GetCurrentTransactionNestLevel()))
 			send_for_inner(writer);
@@ -178,6 +177,7 @@ kluster_begin_copy(EState *estate)
 {
 	if (find(estate) != NULL)
 		return;
+	kluster_watch_query(estate);
 	send_outer_changes(InvalidCommandId, NULL);
 	/* COPY leaves it unset. */
 	estate->es_output_cid = GetActiveSnapshot()->curcid;

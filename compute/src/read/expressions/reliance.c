@@ -8,6 +8,7 @@
 #include "access/transam.h"
 #include "access/xact.h"
 #include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
 #include "common/hashfn.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
@@ -128,10 +129,30 @@ note_namesakes(Search *search, const char *name, bool as_field)
 		Form_pg_proc form = (Form_pg_proc) GETSTRUCT(&namesakes->members[i]->tuple);
 
 		if (!as_field || (form->oid >= FirstNormalObjectId && form->pronargs > 0 &&
-						  type_is_rowtype(form->proargtypes.values[0])))
+						  (type_is_rowtype(form->proargtypes.values[0]) ||
+						   IsPolymorphicType(form->proargtypes.values[0]))))
 			(void) note_function(form->oid, search);
 	}
 	ReleaseSysCacheList(namesakes);
+}
+
+static bool
+is_in_word(char letter)
+{
+	return isalnum((unsigned char) letter) || letter == '_' || IS_HIGHBIT_SET(letter);
+}
+
+/* For a name that is more than one word, and stands from `at` to before `end` in the text. */
+static void
+note_whole_name(Search *search, char *name, const char *text, const char *at, const char *end)
+{
+	bool is_qualified = at > text && at[-1] == '.';
+
+	truncate_identifier(name, (int) strlen(name), false);
+	end += strspn(end, BLANKS);
+	note_name(search, name, !is_qualified && *end != '.' && !search->has_own_path);
+	if (*end == '(' || is_qualified)
+		note_namesakes(search, name, *end != '(');
 }
 
 /* They can have any characters. A quote in a literal or comment would shift the pairs, so each one counts as a beginning. */
@@ -140,22 +161,27 @@ note_quoted_names(Search *search, const char *text)
 {
 	for (const char *at = strchr(text, '"'); at != NULL; at = strchr(at + 1, '"'))
 	{
-		char name[NAMEDATALEN];
-		int length = 0;
+		StringInfoData name;
 		const char *end = at + 1;
-		bool is_qualified = at > text && at[-1] == '.';
 
-		for (; *end != '\0' && (*end != '"' || end[1] == '"') && length < NAMEDATALEN - 1;
-			 end += *end == '"' ? 2 : 1)
-			name[length++] = *end;
-		name[length] = '\0';
-		if (*end != '"' || length == 0)
-			continue;
-		end += 1 + strspn(end + 1, BLANKS);
-		note_name(search, pstrdup(name), !is_qualified && *end != '.' && !search->has_own_path);
-		if (*end == '(' || is_qualified)
-			note_namesakes(search, name, *end != '(');
+		initStringInfo(&name);
+		for (; *end != '\0' && (*end != '"' || end[1] == '"'); end += *end == '"' ? 2 : 1)
+			appendStringInfoChar(&name, *end);
+		if (*end == '"' && name.len > 0)
+			note_whole_name(search, pstrdup(name.data), text, at, end + 1);
+		pfree(name.data);
 	}
+}
+
+/* A dollar can also begin a literal with a query, so the words around it count by themselves too. */
+static void
+note_name_with_dollar(Search *search, const char *text, const char *at)
+{
+	int length = 0;
+
+	while (is_in_word(at[length]) || at[length] == '$')
+		length++;
+	note_whole_name(search, downcase_truncate_identifier(at, length, false), text, at, at + length);
 }
 
 static void
@@ -171,14 +197,17 @@ note_text(Search *search, const char *text)
 		bool may_be_query = at >= no_query_until;
 		char *word;
 
-		while (isalnum((unsigned char) at[length]) || at[length] == '_' || IS_HIGHBIT_SET(at[length]))
+		while (is_in_word(at[length]))
 			length++;
-		if (length == 0 || length >= NAMEDATALEN)
+		if (length == 0)
 		{
-			at += Max(length, 1);
+			at++;
 			continue;
 		}
+		if (at[length] == '$')
+			note_name_with_dollar(search, text, at);
 		word = at[length] == '"' ? pnstrdup(at, length) : downcase_truncate_identifier(at, length, false);
+		truncate_identifier(word, (int) strlen(word), false);
 		at += length + strspn(at + length, "\"" BLANKS);
 		if (may_be_query || strcmp(word, "from") != 0)
 			note_word(search, word);
@@ -222,15 +251,11 @@ note_body(Search *search, HeapTuple function)
 	bool had_own_path = search->has_own_path;
 	bool is_text;
 	Datum body = SysCacheGetAttr(PROCOID, function, Anum_pg_proc_prosqlbody, &is_text);
-	bool lacks_defaults;
-	Datum defaults = SysCacheGetAttr(PROCOID, function, Anum_pg_proc_proargdefaults, &lacks_defaults);
 
 	check_stack_depth();
 	search->found.is_opaque |= strcmp(language, "sql") != 0 && strcmp(language, "plpgsql") != 0;
 	for (int i = 0; i < form->pronargs; i++)
 		search->found.has_times |= kluster_may_hold_times(form->proargtypes.values[i]);
-	if (!lacks_defaults)
-		(void) note_node(stringToNode(TextDatumGetCString(defaults)), search);
 	search->has_own_path |= sets_path(function);
 	if (is_text)
 		note_text(search,
@@ -238,6 +263,20 @@ note_body(Search *search, HeapTuple function)
 	else
 		(void) note_node(stringToNode(TextDatumGetCString(body)), search);
 	search->has_own_path = had_own_path;
+}
+
+/* The caller computes them, whatever the volatility and the user of the function. */
+static void
+note_defaults(Search *search, HeapTuple function)
+{
+	Form_pg_proc form = (Form_pg_proc) GETSTRUCT(function);
+	bool is_null;
+	Datum defaults = SysCacheGetAttr(PROCOID, function, Anum_pg_proc_proargdefaults, &is_null);
+
+	if (is_null || form->oid < FirstNormalObjectId)
+		return;
+	search->seen = lappend_oid(search->seen, form->oid);
+	(void) note_node(stringToNode(TextDatumGetCString(defaults)), search);
 }
 
 static bool
@@ -251,6 +290,7 @@ note_function(Oid function, void *context)
 	if (!HeapTupleIsValid(tuple))
 		return false;
 	search->found.has_times |= kluster_may_hold_times(((Form_pg_proc) GETSTRUCT(tuple))->prorettype);
+	note_defaults(search, tuple);
 	if (((Form_pg_proc) GETSTRUCT(tuple))->provolatile != PROVOLATILE_IMMUTABLE)
 	{
 		search->seen = lappend_oid(search->seen, function);

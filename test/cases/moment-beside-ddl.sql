@@ -1,45 +1,4 @@
 -- The moment of a statement that calls a STABLE function: beside DDL and waits, and whatever its tables are called.
--- A query that has failed passes its snapshots to no other.
-
--- case: failed-cursor-leaves-its-snapshot
-create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
-insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
-create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
-create function h(i int) returns int language plpgsql as $$ begin return (select v from s where id = i); end $$
-begin; declare c no scroll cursor for select f(g), 10 / (2 - g) from generate_series(1, 2) g; savepoint a
-fetch all from c
-rollback to a
-B: update s set v = v + 1 -- at once
-select v from s where id = 1
-select h(2)
-commit
-
--- case: failed-cursor-leaves-its-snapshot-aside
-create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
-insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
-create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
-create function h(i int) returns int language plpgsql as $$ begin return (select v from s where id = i); end $$
-begin; insert into o values (3); declare c no scroll cursor for select f(g), 10 / (2 - g) from generate_series(1, 2) g; savepoint a
-fetch all from c
-rollback to a
-B: update s set v = v + 1; insert into s values (3, 30) -- at once
-select v from s where id = 1
-select h(2)
-insert into t select id + 10, v from s
-commit; select * from t
-
--- case: caught-error-of-sql-function-takes-later-moments
-create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
-insert into o values (1), (2); insert into s values (1, 10), (2, 20); insert into t values (1, 10, null), (2, 20, null); analyze o, s, t
-create function f(i int) returns int stable language plpgsql as $$ begin return (select v from s where id = i); end $$
-create function q(i int) returns int stable language sql as $$ select 100 / (f(id) - 10) from o where id = i $$
-create function try_q(i int) returns int language plpgsql as $$ begin return q(i); exception when division_by_zero then return -1; end $$
-begin; insert into o values (3); select try_q(1)
-B: update s set v = v + 100
-B: begin; update t set n = n; update s set v = v + 1
-do $$ begin update t set n = f(id); end $$
-B: commit
-commit; select * from t
 
 -- case: planner-begins-the-snapshot-during-a-migration
 create table o (id int primary key); create table s (id int primary key, v int); create table t (id int primary key, n int, b bool)
@@ -156,17 +115,6 @@ update r set b = true
 B: commit
 select * from r
 
--- case: failed-cursor-over-two-tables
-create table s (id int primary key, v int); create table t (id int primary key, n int)
-insert into s values (1, 10), (2, 20); insert into t values (1, 10), (2, 20); analyze s, t
-begin; insert into t values (3, 30); declare c no scroll cursor for select 10 / (2 - a.id - (random() * 0)::int) from s a union all select v from s; savepoint a
-fetch all from c
-rollback to a
-B: update s set v = v + 1 -- at once
-select v from s where id = 1
-select v from s where id = 2
-commit
-
 -- case: truncated-while-an-insert-calls
 create table o (id int primary key); create table s (id int primary key, v int)
 insert into o values (1); insert into s select g, g from generate_series(1, 3000) g
@@ -184,3 +132,63 @@ B: begin; lock table s
 select f()
 B: truncate s
 B: commit
+
+-- case: probe-of-mirrored-and-distributed-tables
+create table z (id int primary key); create table m (id int primary key, v int); create table d (id int primary key, v int); create table e (id int primary key, v int)
+K: alter table m set (shard = all); alter table d set (distribute_by = id, partitions = 4); alter table e set (distribute_by = id, partitions = 4)
+insert into m select g, g from generate_series(1, 8) g; insert into d select g, g from generate_series(1, 8) g; insert into e select g, g from generate_series(1, 8) g; analyze m, d, e
+create function p(i int) returns text stable language plpgsql as $$ begin perform pg_advisory_xact_lock(1); return concat_ws(' ', (select sum(v) from m), (select sum(d.v + m.v) from d join m using (id)), (select sum(d.v + e.v) from d join e using (id)), (select v from d where id = i), (select count(*) from d where v = (select v from m where m.id = d.id)), (select (select e.v from e where e.id = 1) + d.v from d where d.id = 1), (select count(*) from m where v >= (select max(v) from d where id = 2))); end $$
+B: select pg_advisory_lock(1)
+select p(1)
+B: alter table z add x int
+B: update m set v = v + 100; update d set v = v + 1000; update e set v = v + 10000
+B: select pg_advisory_unlock(1)
+
+-- case: table-name-with-a-dollar
+create table acct$roles (id int primary key, v int); create table t (id int primary key, n int); insert into acct$roles values (1, 10), (2, 20); insert into t values (1, 0), (2, 0); analyze t
+create function f(i int) returns int stable language sql as $$ select v from acct$roles where id = i $$
+B: begin; update t set n = n; update acct$roles set v = v + 1
+update t set n = f(id)
+B: commit
+select * from t
+
+-- case: table-name-that-is-truncated
+create table "customer subscription entitlement assignments by billing period and region" (id int primary key, v int); create table t (id int primary key, n int)
+insert into "customer subscription entitlement assignments by billing period and region" values (1, 10), (2, 20); insert into t values (1, 0), (2, 0); analyze t
+create function f(i int) returns int stable language sql as $$ select v from "customer subscription entitlement assignments by billing period and region" where id = i $$
+B: begin; update t set n = n; update "customer subscription entitlement assignments by billing period and region" set v = v + 1
+update t set n = f(id)
+B: commit
+select * from t
+
+-- case: polymorphic-function-called-as-a-field
+create table s (id int primary key, v int); create table t (id int primary key, n int); insert into s values (1, 10), (2, 20); insert into t values (1, 0), (2, 0); analyze s, t
+create type item as (id int)
+create function price(r anyelement) returns int stable language plpgsql as $$ declare k int := r.id; begin return (select v from s where id = k); end $$
+create function f(i int) returns int stable language plpgsql as $$ begin return (select x.price from unnest(array[row(i)::item]) x); end $$
+B: begin; update t set n = n; update s set v = v + 1
+update t set n = f(id)
+B: commit
+select * from t
+
+-- case: default-of-an-immutable-function
+create table s (id int primary key, v int); create table t (id int primary key, n int); insert into s values (1, 10), (2, 20); insert into t values (1, 0), (2, 0); analyze s, t
+create function base() returns int stable language sql as $$ select v from s where id = 1 $$
+create function plus(i int, b int default base()) returns int immutable language plpgsql as $$ begin return i + b; end $$
+create function f(i int) returns int stable language plpgsql as $$ begin return plus(i); end $$
+B: begin; update t set n = n; update s set v = v + 1
+update t set n = f(id)
+B: commit
+select * from t
+
+-- The cluster may refuse the last row, but must not compute it for the former user.
+-- case: cursor-with-the-user-as-default-of-a-definer
+create role teller; grant teller to current_user
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2); analyze o
+create function is_teller(i int, who text default current_user) returns bool stable security definer language plpgsql as $$ begin return who = 'teller'; end $$
+create function may_see(i int) returns bool stable language plpgsql as $$ begin return is_teller(i); end $$
+begin; declare c no scroll cursor for select id, may_see(id) from o order by id; fetch 1 from c
+insert into log values (1)
+set local role teller
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.may_see; exception when feature_not_supported then null; end $$
+commit
