@@ -36,7 +36,6 @@
 #include "base/caught.h"
 #include "base/compat.h"
 #include "base/ddl_settings.h"
-#include "base/failed_queries.h"
 #include "base/wait_note.h"
 #include "cluster/advisory/advisory.h"
 #include "cluster/calls/direct_calls.h"
@@ -107,6 +106,7 @@
 #include "remote/replicas/route.h"
 #include "remote/statements/progress.h"
 #include "remote/transactions/exported_snapshot.h"
+#include "remote/transactions/failed_queries.h"
 #include "remote/transactions/isolation.h"
 #include "remote/transactions/snapshot.h"
 #include "remote/transactions/transaction.h"
@@ -343,6 +343,8 @@ check_permissions(KLUSTER_PERMISSION_PARAMETERS, bool raises)
 static void
 start_nodes(QueryDesc *query, int flags)
 {
+	ResourceOwner resources = CurrentResourceOwner;
+
 	PG_TRY();
 	{
 		next_start(query, flags);
@@ -350,11 +352,11 @@ start_nodes(QueryDesc *query, int flags)
 	PG_CATCH();
 	{
 		if (query->estate != NULL)
-			kluster_watch_query(query->estate);
+			kluster_watch_query(query->estate, resources);
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
-	kluster_watch_query(query->estate);
+	kluster_watch_query(query->estate, resources);
 }
 
 static void
@@ -808,7 +810,7 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 	if (event == SUBXACT_EVENT_COMMIT_SUB)
 	{
 		/* Each step only gives what it has recorded to the parent, so their order does not matter. */
-		kluster_commit_scan_level(level);
+		kluster_end_scan_level(level);
 		kluster_commit_cursor_level();
 		kluster_end_changes_level(level, true);
 		kluster_end_tally_level(level, true);
@@ -821,6 +823,7 @@ at_subtransaction_event(SubXactEvent event, SubTransactionId mine, SubTransactio
 	else if (event == SUBXACT_EVENT_ABORT_SUB)
 	{
 		kluster_end_wait();
+		kluster_end_scan_level(level);
 		kluster_end_changes_level(level, false);
 		kluster_end_tally_level(level, false);
 		kluster_abort_deferred_level(level);

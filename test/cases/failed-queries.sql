@@ -192,3 +192,15 @@ B: update s set v = v + 1 -- at once
 select v from s where id = 1
 select v from s where id = 2
 commit
+
+-- case: cursor-loop-under-the-name-of-a-closed-held-cursor
+create table s (id int primary key); create table t (id int primary key); insert into s values (1), (2), (3)
+do $$ declare c no scroll cursor for select id from s order by id; begin execute 'declare c cursor with hold for select 1'; execute 'close c'; c := 'c'; for r in c loop rollback; insert into t values (r.id); commit; end loop; end $$
+select * from t
+
+-- case: set-function-of-a-caught-block-loses-a-later-insert
+K: set kluster.default_shard = 1
+create table s (id int primary key); create table t (id int primary key); insert into s values (1), (2), (3)
+create function items() returns setof int language sql as $$ select 0 union all select id from s $$
+do $$ declare c no scroll cursor for select items(); x int; begin insert into t values (1); open c; begin fetch c into x; raise exception 'skip'; exception when raise_exception then null; end; insert into t values (2); begin insert into t values (3); raise exception 'undo'; exception when raise_exception then null; end; close c; end $$
+select * from t

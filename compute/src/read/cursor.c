@@ -485,7 +485,8 @@ kluster_abort_held_cursors(void)
 	{
 		Portal portal = GetPortalByName(lfirst(cell));
 
-		if (portal == NULL || portal->createSubid != InvalidSubTransactionId)
+		/* The cursor of a loop may have got the name later. */
+		if (portal == NULL || portal->createSubid != InvalidSubTransactionId || portal->autoHeld)
 			continue;
 		/* PostgreSQL drops it with the other cursors of the transaction. Its query has ended already. */
 		portal->createSubid = TopSubTransactionId;

@@ -808,7 +808,7 @@ kluster_open_cursor(EState *estate, bool is_reader_known)
 }
 
 void
-kluster_commit_scan_level(int level)
+kluster_end_scan_level(int level)
 {
 	dlist_iter at;
 

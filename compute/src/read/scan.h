@@ -116,8 +116,8 @@ extern bool kluster_repeats_scans(EState *estate, const List *relids);
 /* Does this part of a plan have a scan that can run again? */
 extern bool kluster_has_repeated_scan(PlanState *node);
 
-/* When a subtransaction is committed, its scans belong to the outer one. */
-extern void kluster_commit_scan_level(int level);
+/* The scans that outlast a subtransaction belong to the outer one. Those of a SQL function in a cursor also outlast a rollback. */
+extern void kluster_end_scan_level(int level);
 
 /* For a scan whose rows nobody will ask for, while its statement goes on. */
 extern void kluster_abandon_scan(KlusterScan *scan);

@@ -14,11 +14,11 @@
 #include "utils/snapmgr.h"
 
 #include "base/assertion.h"
-#include "base/failed_queries.h"
 #include "constraints/after_trigger.h"
 #include "read/read_ahead.h"
 #include "read/scan.h"
 #include "remote/connections/level.h"
+#include "remote/transactions/failed_queries.h"
 #include "write/changed_rows.h"
 #include "write/sending/deferral.h"
 #include "write/drawn_values.h"
@@ -177,7 +177,7 @@ kluster_begin_copy(EState *estate)
 {
 	if (find(estate) != NULL)
 		return;
-	kluster_watch_query(estate);
+	kluster_watch_query(estate, CurrentResourceOwner);
 	send_outer_changes(InvalidCommandId, NULL);
 	/* COPY leaves it unset. */
 	estate->es_output_cid = GetActiveSnapshot()->curcid;

@@ -6,7 +6,7 @@
 #include "lib/ilist.h"
 #include "nodes/memnodes.h"
 
-#include "base/failed_queries.h"
+#include "remote/transactions/failed_queries.h"
 
 typedef struct Watched
 {
@@ -26,13 +26,11 @@ forget(void *argument)
 }
 
 void
-kluster_watch_query(EState *estate)
+kluster_watch_query(EState *estate, ResourceOwner resources)
 {
 	Watched *query = MemoryContextAlloc(estate->es_query_cxt, sizeof(Watched));
 
-	*query = (Watched){.memory = estate->es_query_cxt,
-					   .resources = CurrentResourceOwner,
-					   .forget = {forget, query}};
+	*query = (Watched){.memory = estate->es_query_cxt, .resources = resources, .forget = {forget, query}};
 	dlist_push_tail(&watched, &query->link);
 	MemoryContextRegisterResetCallback(query->memory, &query->forget);
 }

@@ -13,8 +13,8 @@
 #include "nodes/execnodes.h"
 #include "utils/resowner.h"
 
-/* For a query or COPY that has begun under the present resource owner. */
-extern void kluster_watch_query(EState *estate);
+/* For a query or COPY that has begun with these resources. */
+extern void kluster_watch_query(EState *estate, ResourceOwner resources);
 
 /* Call it when these resources are released by an abort. */
 extern void kluster_end_failed_queries(ResourceOwner resources);
