@@ -48,6 +48,8 @@ export async function removeData(
   owned: OwnedDirectories,
 ): Promise<readonly string[]> {
   await endOrphans(engine, owned);
+  if (engine.beforeRemoval !== undefined && (await isOwned(engine.datadir, owned)))
+    await engine.beforeRemoval();
   return removeDirectories(owned);
 }
 

@@ -330,6 +330,8 @@ export interface EngineInstance extends EngineCapabilities {
    * @throws KlusterError instance_start_failed if they do not end
    */
   endOrphans?(): Promise<void>;
+  /** Before the data are deleted: frees what a killed process has left outside of its directories. Never fails. */
+  beforeRemoval?(): Promise<void>;
   /** @throws KlusterError engine_missing */
   command(): Promise<EngineCommand>;
   /** Returns when the engine accepts clients; throws before. Waits about a second at most. */

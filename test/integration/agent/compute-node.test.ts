@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
-import { readdir, rm, stat } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { readFile, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Agent } from '../../../src/agent/agent.ts';
@@ -89,9 +90,7 @@ test('stopping at once leaves no process behind', async () => {
     (await readdir('/proc'))
       .filter((name) => /^\d+$/.test(name))
       .map(async (name) => {
-        const status = await import('node:fs/promises')
-          .then(({ readFile }) => readFile(`/proc/${name}/cmdline`, 'utf8'))
-          .catch(() => '');
+        const status = await readFile(`/proc/${name}/cmdline`, 'utf8').catch(() => '');
         return status.includes(join(directory, 'comp')) ? name : '';
       }),
   );
@@ -159,7 +158,11 @@ test('a removal ends no process in a directory that is not its own', async () =>
 
 test('removing leaves nothing', async () => {
   const second = instanceId('compute-2');
-  await client.create(second, postgresSpec({ hostaddr, port: 22_120, directory }));
+  const { pid } = await client.create(second, postgresSpec({ hostaddr, port: 22_120, directory }));
+  const maps = await readFile(`/proc/${String(pid)}/maps`, 'utf8');
+  const sharedMemory = maps.match(/\/dev\/shm\/PostgreSQL\.\d+/g) ?? expect.fail('no shared memory');
+  await client.stop(second, 'immediate');
   await client.remove(second);
   expect(await readdir(join(directory, 'comp'))).toEqual([id]);
+  expect(sharedMemory.filter((file) => existsSync(file))).toEqual([]);
 });

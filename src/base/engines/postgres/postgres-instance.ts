@@ -22,7 +22,7 @@ import { sessionOptions } from './session-settings.ts';
 import { restoreAltered } from './altered-settings.ts';
 import { readPlainFile, removeFiles } from '../../system/plain-file.ts';
 import { replaceFile } from '../../system/replace-file.ts';
-import { cleanEnvironment } from '../../system/run-program.ts';
+import { cleanEnvironment, runProgram } from '../../system/run-program.ts';
 import { localRole, postgresConfiguration, postgresHostAccess, postgresIdentities } from './configuration.ts';
 import { postgresFigureSources } from './metrics/figures.ts';
 import { readPostgresMetrics } from './metrics/read-metrics.ts';
@@ -53,6 +53,7 @@ const connectMs = 1_000;
 const bootstrapConnectMs = 30_000;
 const orphanPollMs = 20;
 const orphanWaitMs = 5_000;
+const checkMs = 10_000;
 
 /** A compute node. */
 export class PostgresInstance implements EngineInstance {
@@ -177,6 +178,24 @@ export class PostgresInstance implements EngineInstance {
     // Negative for a server in single-user mode.
     const pid = Math.abs(Number.parseInt((await readPlainFile(lock)) ?? '', 10));
     if (pid > 0 && identityOf(pid) === null) await this.#endProcessesIn(await realpath(data));
+  }
+
+  /** PostgreSQL frees the shared memory of a killed server at its next start. `--check` goes just that far, without recovery. */
+  async beforeRemoval(): Promise<void> {
+    const { data } = this.#layout;
+    if (!existsSync(join(data, 'postmaster.pid'))) return;
+    try {
+      const installation = await this.#installation();
+      await runProgram('postgres --check', {
+        ...installation.command('postgres', ['--check', '-D', data, '-c', 'shared_buffers=1MB']),
+        user: this.user,
+        cwd: data,
+        signal: AbortSignal.timeout(checkMs),
+        deadlineMs: checkMs,
+      });
+    } catch {
+      // Damaged data or a missing PostgreSQL must not prevent the removal.
+    }
   }
 
   async #endProcessesIn(directory: string): Promise<void> {
