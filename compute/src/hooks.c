@@ -470,6 +470,7 @@ run_executor(QueryDesc *query, ScanDirection direction, uint64 count KLUSTER_ONC
 			ScanDirectionIsForward(direction))
 			kluster_lock_marks_ahead(query, count == 0);
 		next_run(query, direction, count KLUSTER_ONCE_ARGUMENT);
+		kluster_end_fetch(query);
 		kluster_track_ran(query, count, is_outermost);
 	});
 }

@@ -33,6 +33,7 @@
 #include "read/own_changes.h"
 #include "read/read_ahead.h"
 #include "read/scan.h"
+#include "remote/statements/result.h"
 
 /* Has held a cursor before a function that it called has fetched from it. */
 typedef struct Lender
@@ -336,6 +337,14 @@ kluster_fetch_cursor(const QueryDesc *query)
 		if (cursor->depth != depth || cursor->holder.user != GetUserId())
 			hand_over(cursor, kluster_surroundings());
 	}
+}
+
+void
+kluster_end_fetch(const QueryDesc *query)
+{
+	if (ActivePortal != NULL && ActivePortal->queryDesc == query &&
+		ActivePortal->createLevel < GetCurrentTransactionNestLevel())
+		kluster_keep_rows_above(ActivePortal->resowner, ActivePortal->createLevel);
 }
 
 /* When the function of its holder ends. Only a FETCH takes a cursor out of a restricted operation. */

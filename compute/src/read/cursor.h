@@ -23,6 +23,9 @@ extern void kluster_start_cursor(QueryDesc *query, KlusterCalls calls);
 /* Before the executor runs any query. Raises an error if it is a cursor whose rows were computed for another reader. */
 extern void kluster_fetch_cursor(const QueryDesc *query);
 
+/* Afterwards. The query of a set-returning SQL function can outlast the FETCH that has started it, and so its savepoint. */
+extern void kluster_end_fetch(const QueryDesc *query);
+
 /* For each function with SECURITY DEFINER or SET. Its cursors go to its caller when it ends. */
 extern void kluster_follow_call(FmgrHookEventType event);
 

@@ -7,6 +7,8 @@
 #include "access/htup_details.h"
 #include "access/transam.h"
 #include "access/xact.h"
+#include "catalog/pg_language.h"
+#include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
 #include "common/hashfn.h"
@@ -26,7 +28,8 @@
 #include "read/expressions/reliance.h"
 #include "read/own_changes.h"
 
-#define BLANKS " \t\r\n"
+#define BLANKS " \t\r\n\f\v"
+#define OPERATOR_CHARACTERS "+-*/<>=~!@#%^&|`?"
 
 static const char *const formats[] = {
 	"DateStyle",  "IntervalStyle", "extra_float_digits",		"bytea_output", "lc_monetary",
@@ -79,22 +82,11 @@ note_word(Search *search, const char *word)
 {
 	search->found.has_times |= is_among(word, words_of_time, lengthof(words_of_time));
 	search->found.is_opaque |= strcmp(word, "execute") == 0 || strstr(word, "_to_xml") != NULL;
+	search->found.on_any_setting |= strcmp(word, "execute") == 0 || strcmp(word, "pg_settings") == 0;
 	search->found.on_user |= is_among(word, words_of_user, lengthof(words_of_user));
 	search->found.on_user |= strstr(word, "_privilege") != NULL;
 	if (strstr(word, "current_schema") != NULL)
 		search->found.settings = lappend(search->found.settings, pstrdup("search_path"));
-}
-
-/* `argument`: the text behind the parenthesis of current_setting(). */
-static void
-note_written_setting(Search *search, const char *argument)
-{
-	const char *end = *argument == '\'' ? strchr(argument + 1, '\'') : NULL;
-
-	if (end != NULL && end[1 + strspn(end + 1, BLANKS)] != '|' && end > argument + 1)
-		search->found.settings = lappend(search->found.settings, pnstrdup(argument + 1, end - argument - 1));
-	else
-		search->found.on_any_setting = true;
 }
 
 static bool
@@ -116,6 +108,17 @@ is_plain_name(const char *argument)
 	while (isalpha((unsigned char) *argument) || strspn(argument, ":" BLANKS) > 0)
 		argument++;
 	return *argument == ')' || *argument == ',';
+}
+
+/* `argument`: the text behind the parenthesis of current_setting(). */
+static void
+note_written_setting(Search *search, const char *argument)
+{
+	if (is_plain_name(argument) && argument[1] != '\'')
+		search->found.settings =
+			lappend(search->found.settings, pnstrdup(argument + 1, strcspn(argument + 1, "'")));
+	else
+		search->found.on_any_setting = true;
 }
 
 /* `as_field`: only those that can be called like a column, as in `item.price`. */
@@ -142,6 +145,29 @@ is_in_word(char letter)
 	return isalnum((unsigned char) letter) || letter == '_' || IS_HIGHBIT_SET(letter);
 }
 
+/* Skips blanks and comments. Only for looking ahead: within a literal, what seems to be a comment is none. */
+static const char *
+next_token(const char *at)
+{
+	int depth = 0;
+
+	while (*at != '\0')
+	{
+		if (strncmp(at, "/*", 2) == 0 || (depth > 0 && strncmp(at, "*/", 2) == 0))
+		{
+			depth += *at == '/' ? 1 : -1;
+			at += 2;
+		}
+		else if (depth == 0 && strncmp(at, "--", 2) == 0)
+			at += strcspn(at, "\r\n");
+		else if (depth > 0 || strchr(BLANKS, *at) != NULL)
+			at++;
+		else
+			break;
+	}
+	return at;
+}
+
 /* For a name that is more than one word, and stands from `at` to before `end` in the text. */
 static void
 note_whole_name(Search *search, char *name, const char *text, const char *at, const char *end)
@@ -151,6 +177,7 @@ note_whole_name(Search *search, char *name, const char *text, const char *at, co
 	truncate_identifier(name, (int) strlen(name), false);
 	end += strspn(end, BLANKS);
 	note_name(search, name, !is_qualified && *end != '.' && !search->has_own_path);
+	end = next_token(end);
 	if (*end == '(' || is_qualified)
 		note_namesakes(search, name, *end != '(');
 }
@@ -184,44 +211,94 @@ note_name_with_dollar(Search *search, const char *text, const char *at)
 	note_whole_name(search, downcase_truncate_identifier(at, length, false), text, at, at + length);
 }
 
+static bool
+is_compiled(Oid function)
+{
+	Oid language = InvalidOid;
+	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+
+	if (HeapTupleIsValid(tuple))
+	{
+		language = ((Form_pg_proc) GETSTRUCT(tuple))->prolang;
+		ReleaseSysCache(tuple);
+	}
+	return language == ClanguageId || language == INTERNALlanguageId;
+}
+
+/* The users' operators that begin here. Those in C do not count, or each % would be pg_trgm's. */
+static void
+note_operators(Search *search, const char *at)
+{
+	for (size_t length = 1; length < NAMEDATALEN && at[length - 1] != '\0' &&
+							strchr(OPERATOR_CHARACTERS, at[length - 1]) != NULL;
+		 length++)
+	{
+		CatCList *namesakes = SearchSysCacheList1(OPERNAMENSP, CStringGetDatum(pnstrdup(at, length)));
+
+		for (int i = 0; i < namesakes->n_members; i++)
+		{
+			Form_pg_operator form = (Form_pg_operator) GETSTRUCT(&namesakes->members[i]->tuple);
+
+			if (form->oid >= FirstNormalObjectId && OidIsValid(form->oprcode) && !is_compiled(form->oprcode))
+				(void) note_function(form->oprcode, search);
+		}
+		ReleaseSysCacheList(namesakes);
+	}
+}
+
 static void
 note_text(Search *search, const char *text)
 {
 	const char *at = text;
 	const char *no_query_until = text;
+	const char *field = NULL;
 
 	while (*at != '\0')
 	{
 		int length = 0;
 		bool is_qualified = (at > text && at[-1] == '.') || (at > text + 1 && strncmp(at - 2, ".\"", 2) == 0);
 		bool may_be_query = at >= no_query_until;
+		const char *next;
+		bool may_be_field = is_qualified || at == field;
 		char *word;
 
 		while (is_in_word(at[length]))
 			length++;
 		if (length == 0)
 		{
+			if (*at == '.')
+				field = next_token(at + 1);
+			else if (*at == '"' && at == field)
+				field++;
+			else
+				note_operators(search, at);
 			at++;
 			continue;
 		}
 		if (at[length] == '$')
 			note_name_with_dollar(search, text, at);
-		word = at[length] == '"' ? pnstrdup(at, length) : downcase_truncate_identifier(at, length, false);
+		/* A name with Unicode escapes is as unknown as a computed one. */
+		if (pg_strncasecmp(at, "u&\"", 3) == 0)
+			note_word(search, "execute");
+		word = at[length] == '"' && at > text && at[-1] == '"'
+				   ? pnstrdup(at, length)
+				   : downcase_truncate_identifier(at, length, false);
 		truncate_identifier(word, (int) strlen(word), false);
 		at += length + strspn(at + length, "\"" BLANKS);
 		if (may_be_query || strcmp(word, "from") != 0)
 			note_word(search, word);
 		note_name(search, word, !is_qualified && *at != '.' && !search->has_own_path);
 		if (*at == '(' && is_among(word, calls_with_from, lengthof(calls_with_from)))
-			no_query_until = at + 1 + strcspn(at + 1, "()\n");
+			no_query_until = at + 1 + strcspn(at + 1, "()*\n");
 		else if (strcmp(word, "distinct") == 0)
 			no_query_until = at + 1;
-		if (*at == '(' && changes_sequence(word))
-			search->found.hides_sequence |= !is_plain_name(at + 1 + strspn(at + 1, BLANKS));
-		if (*at == '(' && strcmp(word, "current_setting") == 0)
-			note_written_setting(search, at + 1 + strspn(at + 1, BLANKS));
-		else if (*at == '(' || is_qualified)
-			note_namesakes(search, word, *at != '(');
+		next = next_token(at);
+		if (*next == '(' && changes_sequence(word))
+			search->found.hides_sequence |= !is_plain_name(next_token(next + 1));
+		if (*next == '(' && strcmp(word, "current_setting") == 0)
+			note_written_setting(search, next_token(next + 1));
+		else if (*next == '(' || may_be_field)
+			note_namesakes(search, word, *next != '(');
 	}
 	note_quoted_names(search, text);
 }
@@ -380,6 +457,10 @@ digest_of(const KlusterReliance *reliance)
 	for (int i = 0; i < count; i++)
 		if ((parameters[i]->flags & GUC_CUSTOM_PLACEHOLDER) != 0)
 			digest = with_setting(digest, parameters[i]->name);
+	/* Built-in settings change too often for all of them to count. */
+	if (reliance->on_any_setting)
+		foreach(cell, reliance->words)
+			digest = with_setting(digest, strVal(lfirst(cell)));
 	for (size_t i = 0; reliance->on_formats && i < lengthof(formats); i++)
 		digest = with_setting(digest, formats[i]);
 	foreach(cell, reliance->settings)

@@ -678,6 +678,28 @@ kluster_keep_rows(KlusterConnection *connection)
 		kluster_store_aside(connection->stream);
 }
 
+typedef struct Reader
+{
+	ResourceOwner owner;
+	int level;
+} Reader;
+
+static void
+keep_inner_rows(KlusterConnection *connection, void *argument)
+{
+	const Reader *reader = argument;
+	const KlusterResult *result = connection->stream;
+
+	if (result != NULL && result->owner == reader->owner && connection->reply_level > reader->level)
+		kluster_keep_rows(connection);
+}
+
+void
+kluster_keep_rows_above(ResourceOwner owner, int level)
+{
+	kluster_each_connection(keep_inner_rows, &(Reader){owner, level});
+}
+
 bool
 kluster_outlives(KlusterConnection *connection, int level)
 {

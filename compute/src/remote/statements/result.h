@@ -5,6 +5,7 @@
 #define KLUSTER_RESULT_H
 
 #include "remote/connections/state.h"
+#include "utils/resowner.h"
 
 /* Like kluster_query_start(), for a connection that is free. */
 extern KlusterResult *
@@ -39,6 +40,9 @@ extern void kluster_store_aside(KlusterResult *result);
 
 /* Stores the rows that a cursor or scan still expects locally, because the remote transaction ends. */
 extern void kluster_keep_rows(KlusterConnection *connection);
+
+/* Likewise for the results of this owner that the rollback of a subtransaction above `level` would discard. */
+extern void kluster_keep_rows_above(ResourceOwner owner, int level);
 
 /*
  * Does the running statement belong to subtransactions outside of this level, in their current state? Then
