@@ -62,6 +62,10 @@ async function localDataIn(
   const tables = (await session.rows(selectTables)).filter(
     (row) => withEmptyTables || row['has_rows'] === true,
   );
+  // Otherwise query_to_xml() asks for snapshots of the shards, which wait as long as the node is behind the DDL log.
+  await session.query(
+    "SELECT set_config(name, 'off', false) FROM pg_settings WHERE name = 'kluster.consistent_reads'",
+  );
   const others = await session.rows(selectObjects);
   const [objects = {}] = await session.rows(
     'SELECT count(*)::float8 AS count FROM ONLY pg_largeobject_metadata',
