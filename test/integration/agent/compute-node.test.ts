@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { readFile, readdir, rm, stat } from 'node:fs/promises';
+import { readFile, readdir, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Agent } from '../../../src/agent/agent.ts';
@@ -156,13 +156,28 @@ test('a removal ends no process in a directory that is not its own', async () =>
   await rm(datadir, { recursive: true });
 });
 
-test('removing leaves nothing', async () => {
+async function killedNode() {
   const second = instanceId('compute-2');
-  const { pid } = await client.create(second, postgresSpec({ hostaddr, port: 22_120, directory }));
+  const { pid, datadir } = await client.create(second, postgresSpec({ hostaddr, port: 22_120, directory }));
   const maps = await readFile(`/proc/${String(pid)}/maps`, 'utf8');
   const sharedMemory = maps.match(/\/dev\/shm\/PostgreSQL\.\d+/g) ?? expect.fail('no shared memory');
   await client.stop(second, 'immediate');
+  expect(sharedMemory.filter((file) => existsSync(file))).toEqual(sharedMemory);
+  return { second, datadir, sharedMemory };
+}
+
+test('removing leaves nothing', async () => {
+  const { second, sharedMemory } = await killedNode();
   await client.remove(second);
   expect(await readdir(join(directory, 'comp'))).toEqual([id]);
+  expect(sharedMemory.filter((file) => existsSync(file))).toEqual([]);
+});
+
+test('the next trial of a snapshot frees the shared memory of a killed one', async () => {
+  const { second, datadir, sharedMemory } = await killedNode();
+  await rename(join(datadir, 'data'), join((await client.instance(id)).datadir, 'trial'));
+  await client.remove(second);
+  const tooNew = { parts: [], postgresMajor: 99, topology: '' };
+  await expect(client.trySnapshot(id, tooNew)).rejects.toThrow('needs PostgreSQL 99');
   expect(sharedMemory.filter((file) => existsSync(file))).toEqual([]);
 });

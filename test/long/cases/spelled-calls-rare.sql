@@ -191,3 +191,12 @@ insert into log values (1)
 set local role rv_role_e
 do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert false, 'read without the privilege'; exception when feature_not_supported or insufficient_privilege then null; end $$
 commit
+
+-- case: setting-in-a-query-as-xml
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2); analyze o
+create function shown(q text) returns text stable language plpgsql as $f$ begin return (xpath('//v/text()', query_to_xml(q, false, true, '')))[1]::text; end $f$
+begin; set local app.tenant = 'a'; declare c no scroll cursor for select id, shown('select current_setting(''app.tenant'') as v, ' || id) from o order by id; fetch 1 from c
+insert into log values (1)
+set local app.tenant = 'b'
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown = 'b', r.shown; exception when feature_not_supported then null; end $$
+commit

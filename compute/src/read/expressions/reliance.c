@@ -80,9 +80,11 @@ note_name(Search *search, char *name, bool is_searched)
 static void
 note_word(Search *search, const char *word)
 {
+	bool runs_unknown_query = strcmp(word, "execute") == 0 || strstr(word, "_to_xml") != NULL;
+
 	search->found.has_times |= is_among(word, words_of_time, lengthof(words_of_time));
-	search->found.is_opaque |= strcmp(word, "execute") == 0 || strstr(word, "_to_xml") != NULL;
-	search->found.on_any_setting |= strcmp(word, "execute") == 0 || strcmp(word, "pg_settings") == 0;
+	search->found.is_opaque |= runs_unknown_query;
+	search->found.on_any_setting |= runs_unknown_query || strcmp(word, "pg_settings") == 0;
 	search->found.on_user |= is_among(word, words_of_user, lengthof(words_of_user));
 	search->found.on_user |= strstr(word, "_privilege") != NULL;
 	if (strstr(word, "current_schema") != NULL)

@@ -180,12 +180,14 @@ export class PostgresInstance implements EngineInstance {
     if (pid > 0 && identityOf(pid) === null) await this.#endProcessesIn(await realpath(data));
   }
 
+  readonly beforeRemoval = (): Promise<void> =>
+    this.#freeSharedMemory(this.#layout.data, () => this.#installation());
+
   /** PostgreSQL frees the shared memory of a killed server at its next start. `--check` goes just that far, without recovery. */
-  async beforeRemoval(): Promise<void> {
-    const { data } = this.#layout;
+  async #freeSharedMemory(data: string, find: () => Promise<PostgresInstallation>): Promise<void> {
     if (!existsSync(join(data, 'postmaster.pid'))) return;
     try {
-      const installation = await this.#installation();
+      const installation = await find();
       await runProgram('postgres --check', {
         ...installation.command('postgres', ['--check', '-D', data, '-c', 'shared_buffers=1MB']),
         user: this.user,
@@ -280,6 +282,7 @@ export class PostgresInstance implements EngineInstance {
     const directory = await unlessMissing(realpath(this.#layout.trial));
     if (typeof directory !== 'string') return;
     await this.#endProcessesIn(directory);
+    await this.#freeSharedMemory(directory, () => this.#input.forNewData());
     await removeTree(this.#layout.trial);
   }
 
