@@ -1,4 +1,4 @@
-import { percentile } from '../support/statistics.ts';
+import { median, percentile } from '../support/statistics.ts';
 import type { Figures } from '../support/targets.ts';
 
 type Row = readonly string[];
@@ -29,7 +29,7 @@ export function shown(value: number | undefined): string {
 
 /** `218 (330)` */
 export const medianAndHighest = (values: readonly number[]): string =>
-  `${shown(percentile(values, 50))} (${shown(percentile(values, 100))})`;
+  `${shown(median(values))} (${shown(percentile(values, 100))})`;
 
 /** `1 round`, `5 rounds` */
 export const roundsOf = (count: number): string => `${String(count)} round${count === 1 ? '' : 's'}`;
