@@ -200,3 +200,13 @@ insert into log values (1)
 set local app.tenant = 'b'
 do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown = 'b', r.shown; exception when feature_not_supported then null; end $$
 commit
+
+-- case: user-in-a-query-as-xml-with-schema
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2); analyze o
+create role rv_role_xml; grant rv_role_xml to current_user; grant select on o to rv_role_xml
+create function shown(q text) returns text stable language plpgsql as $f$ begin return substr(query_to_xml_and_xmlschema(q, false, true, '')::text, 1); end $f$
+begin; declare c no scroll cursor for select id, shown('select current_user as v, ' || id || ' as i') from o order by id; move 1 in c
+insert into log values (1)
+set local role rv_role_xml
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown like '%<v>rv_role_xml</v>%', 'computed as the former role'; exception when feature_not_supported then null; end $$
+commit

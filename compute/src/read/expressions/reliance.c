@@ -36,9 +36,8 @@ static const char *const formats[] = {
 	"lc_numeric", "lc_time",	   "default_text_search_config"};
 
 /* Queries count because of privileges and policies. */
-static const char *const words_of_user[] = {"current_user",		   "current_role", "user",	"pg_has_role",
-											"row_security_active", "from",		   "table", "execute",
-											"query_to_xml",		   "table_to_xml"};
+static const char *const words_of_user[] = {"current_user",		   "current_role", "user", "pg_has_role",
+											"row_security_active", "from",		   "table"};
 
 static const char *const words_of_time[] = {"now",			"current_date",
 											"current_time", "current_timestamp",
@@ -85,7 +84,7 @@ note_word(Search *search, const char *word)
 	search->found.has_times |= is_among(word, words_of_time, lengthof(words_of_time));
 	search->found.is_opaque |= runs_unknown_query;
 	search->found.on_any_setting |= runs_unknown_query || strcmp(word, "pg_settings") == 0;
-	search->found.on_user |= is_among(word, words_of_user, lengthof(words_of_user));
+	search->found.on_user |= runs_unknown_query || is_among(word, words_of_user, lengthof(words_of_user));
 	search->found.on_user |= strstr(word, "_privilege") != NULL;
 	if (strstr(word, "current_schema") != NULL)
 		search->found.settings = lappend(search->found.settings, pstrdup("search_path"));
