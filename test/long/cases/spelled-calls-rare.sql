@@ -210,3 +210,31 @@ insert into log values (1)
 set local role rv_role_xml
 do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown like '%<v>rv_role_xml</v>%', 'computed as the former role'; exception when feature_not_supported then null; end $$
 commit
+
+-- case: setting-in-a-query-for-ts-rewrite
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2); analyze o
+create function shown(q text) returns text stable language plpgsql as $f$ begin return ts_rewrite('x'::tsquery, q)::text; end $f$
+begin; set local app.tenant = 'a'; declare c no scroll cursor for select id, shown('select ''x''::tsquery, current_setting(''app.tenant'')::tsquery where 0 < ' || id) from o order by id; fetch 1 from c
+insert into log values (1)
+set local app.tenant = 'b'
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown = '''b''', r.shown; exception when feature_not_supported then null; end $$
+commit
+
+-- case: setting-in-a-query-for-ts-stat
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2); analyze o
+create function shown(q text) returns text stable language plpgsql as $f$ begin return (ts_stat(q)).word; end $f$
+begin; set local app.tenant = 'a'; declare c no scroll cursor for select id, shown('select current_setting(''app.tenant'')::tsvector where 0 < ' || id) from o order by id; fetch 1 from c
+insert into log values (1)
+set local app.tenant = 'b'
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown = 'b', r.shown; exception when feature_not_supported then null; end $$
+commit
+
+-- case: own-function-with-to-xml-in-its-name
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2); analyze o
+create function order_to_xml(i int) returns text stable language plpgsql as $f$ begin return '<o>' || i || '</o>'; end $f$
+create function shown(i int) returns text stable language plpgsql as $f$ begin return order_to_xml(i); end $f$
+begin; set local app.tenant = 'a'; declare c no scroll cursor for select id, shown(id) from o order by id; fetch 1 from c
+insert into log values (1)
+set local app.tenant = 'b'
+fetch 1 from c
+commit

@@ -77,14 +77,21 @@ note_name(Search *search, char *name, bool is_searched)
 }
 
 static void
+note_unknown_query(Search *search)
+{
+	search->found.is_opaque = true;
+	search->found.on_any_setting = true;
+	search->found.on_user = true;
+}
+
+static void
 note_word(Search *search, const char *word)
 {
-	bool runs_unknown_query = strcmp(word, "execute") == 0 || strstr(word, "_to_xml") != NULL;
-
+	if (strcmp(word, "execute") == 0)
+		note_unknown_query(search);
 	search->found.has_times |= is_among(word, words_of_time, lengthof(words_of_time));
-	search->found.is_opaque |= runs_unknown_query;
-	search->found.on_any_setting |= runs_unknown_query || strcmp(word, "pg_settings") == 0;
-	search->found.on_user |= runs_unknown_query || is_among(word, words_of_user, lengthof(words_of_user));
+	search->found.on_any_setting |= strcmp(word, "pg_settings") == 0;
+	search->found.on_user |= is_among(word, words_of_user, lengthof(words_of_user));
 	search->found.on_user |= strstr(word, "_privilege") != NULL;
 	if (strstr(word, "current_schema") != NULL)
 		search->found.settings = lappend(search->found.settings, pstrdup("search_path"));
@@ -280,7 +287,7 @@ note_text(Search *search, const char *text)
 			note_name_with_dollar(search, text, at);
 		/* A name with Unicode escapes is as unknown as a computed one. */
 		if (pg_strncasecmp(at, "u&\"", 3) == 0)
-			note_word(search, "execute");
+			note_unknown_query(search);
 		word = at[length] == '"' && at > text && at[-1] == '"'
 				   ? pnstrdup(at, length)
 				   : downcase_truncate_identifier(at, length, false);
@@ -357,6 +364,15 @@ note_defaults(Search *search, HeapTuple function)
 	(void) note_node(stringToNode(TextDatumGetCString(defaults)), search);
 }
 
+static void
+note_built_in(Search *search, const char *name)
+{
+	/* These are all that make a query of their arguments. */
+	if (strstr(name, "_to_xml") != NULL || strcmp(name, "ts_stat") == 0 || strcmp(name, "ts_rewrite") == 0)
+		note_unknown_query(search);
+	note_word(search, name);
+}
+
 static bool
 note_function(Oid function, void *context)
 {
@@ -375,7 +391,7 @@ note_function(Oid function, void *context)
 		search->found.on_formats = true;
 		search->found.has_times |= function < FirstNormalObjectId;
 		if (function < FirstNormalObjectId)
-			note_word(search, NameStr(((Form_pg_proc) GETSTRUCT(tuple))->proname));
+			note_built_in(search, NameStr(((Form_pg_proc) GETSTRUCT(tuple))->proname));
 		else if (((Form_pg_proc) GETSTRUCT(tuple))->prosecdef)
 			search->definers = lappend(search->definers, heap_copytuple(tuple));
 		else
