@@ -8,6 +8,7 @@
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "nodes/nodeFuncs.h"
+#include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
@@ -22,28 +23,67 @@ static Oid last_stables[1024];
 
 static const Oid reading_functions[] = {F_QUERY_TO_XML,			  F_QUERY_TO_XML_AND_XMLSCHEMA,
 										F_TABLE_TO_XML,			  F_TABLE_TO_XML_AND_XMLSCHEMA,
+										F_SCHEMA_TO_XML,		  F_SCHEMA_TO_XML_AND_XMLSCHEMA,
+										F_DATABASE_TO_XML,		  F_DATABASE_TO_XML_AND_XMLSCHEMA,
 										F_TS_STAT_TEXT,			  F_TS_STAT_TEXT_TEXT,
 										F_TS_REWRITE_TSQUERY_TEXT};
 
-/* Other functions in C, such as those for sequences and UUIDs, are taken to use no tables, like IMMUTABLE ones. */
+static bool
+is_reading_built_in(Oid function)
+{
+	for (size_t i = 0; i < lengthof(reading_functions); i++)
+		if (function == reading_functions[i])
+			return true;
+	return false;
+}
+
+/* tablefunc is the only trusted extension of PostgreSQL that runs queries. */
+static bool
+is_in_tablefunc(HeapTuple function)
+{
+	bool is_null;
+	Datum library = SysCacheGetAttr(PROCOID, function, Anum_pg_proc_probin, &is_null);
+
+	return !is_null && ((Form_pg_proc) GETSTRUCT(function))->provolatile == PROVOLATILE_STABLE &&
+		   strstr(TextDatumGetCString(library), "tablefunc") != NULL;
+}
+
+/* Other functions in C, such as those for sequences and UUIDs, count as IMMUTABLE. */
 static char
 volatility_of(Oid function)
 {
-	HeapTuple tuple =
-		function < FirstNormalObjectId ? NULL : SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
-	char volatility = PROVOLATILE_IMMUTABLE;
+	HeapTuple tuple;
 	Form_pg_proc form;
+	char volatility;
 
-	for (size_t i = 0; i < lengthof(reading_functions); i++)
-		if (function == reading_functions[i])
-			return PROVOLATILE_STABLE;
+	if (function < FirstNormalObjectId)
+		return is_reading_built_in(function) ? PROVOLATILE_STABLE : PROVOLATILE_IMMUTABLE;
+	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 	if (!HeapTupleIsValid(tuple))
-		return volatility;
+		return PROVOLATILE_IMMUTABLE;
 	form = (Form_pg_proc) GETSTRUCT(tuple);
 	if (form->prolang != ClanguageId && form->prolang != INTERNALlanguageId)
 		volatility = form->provolatile;
+	else
+		volatility = is_in_tablefunc(tuple) ? PROVOLATILE_STABLE : PROVOLATILE_IMMUTABLE;
 	ReleaseSysCache(tuple);
 	return volatility;
+}
+
+bool
+kluster_runs_given_query(Oid function)
+{
+	HeapTuple tuple;
+	bool runs;
+
+	if (function < FirstNormalObjectId)
+		return is_reading_built_in(function);
+	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	runs = is_in_tablefunc(tuple);
+	ReleaseSysCache(tuple);
+	return runs;
 }
 
 static bool

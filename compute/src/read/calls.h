@@ -18,6 +18,9 @@ typedef struct KlusterCalls
 	uint64 last_stable; /* its number among all that the session has counted */
 } KlusterCalls;
 
+/* Is it a function in C that runs a query which its arguments give? Others in C are taken to use no tables. */
+extern bool kluster_runs_given_query(Oid function);
+
 /* During planning: does the whole statement call a function that can change rows? */
 extern bool kluster_calls_volatile(const PlannerInfo *root);
 

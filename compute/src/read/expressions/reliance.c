@@ -7,6 +7,7 @@
 #include "access/htup_details.h"
 #include "access/transam.h"
 #include "access/xact.h"
+#include "catalog/pg_aggregate.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
@@ -22,8 +23,10 @@
 #include "utils/guc_tables.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
+#include "utils/typcache.h"
 
 #include "base/compat.h"
+#include "read/calls.h"
 #include "read/expressions/named_objects.h"
 #include "read/expressions/reliance.h"
 #include "read/own_changes.h"
@@ -77,20 +80,27 @@ note_name(Search *search, char *name, bool is_searched)
 }
 
 static void
+note_any_setting(Search *search)
+{
+	search->found.on_any_setting = true;
+	if (!search->has_own_path)
+		search->found.settings = lappend(search->found.settings, pstrdup("search_path"));
+}
+
+static void
 note_unknown_query(Search *search)
 {
+	note_any_setting(search);
 	search->found.is_opaque = true;
-	search->found.on_any_setting = true;
 	search->found.on_user = true;
 }
 
 static void
 note_word(Search *search, const char *word)
 {
-	if (strcmp(word, "execute") == 0)
-		note_unknown_query(search);
+	if (strcmp(word, "pg_settings") == 0 || strcmp(word, "pg_show_all_settings") == 0)
+		note_any_setting(search);
 	search->found.has_times |= is_among(word, words_of_time, lengthof(words_of_time));
-	search->found.on_any_setting |= strcmp(word, "pg_settings") == 0;
 	search->found.on_user |= is_among(word, words_of_user, lengthof(words_of_user));
 	search->found.on_user |= strstr(word, "_privilege") != NULL;
 	if (strstr(word, "current_schema") != NULL)
@@ -126,7 +136,7 @@ note_written_setting(Search *search, const char *argument)
 		search->found.settings =
 			lappend(search->found.settings, pnstrdup(argument + 1, strcspn(argument + 1, "'")));
 	else
-		search->found.on_any_setting = true;
+		note_any_setting(search);
 }
 
 /* `as_field`: only those that can be called like a column, as in `item.price`. */
@@ -247,7 +257,8 @@ note_operators(Search *search, const char *at)
 		{
 			Form_pg_operator form = (Form_pg_operator) GETSTRUCT(&namesakes->members[i]->tuple);
 
-			if (form->oid >= FirstNormalObjectId && OidIsValid(form->oprcode) && !is_compiled(form->oprcode))
+			if (form->oid >= FirstNormalObjectId && OidIsValid(form->oprcode) &&
+				(!is_compiled(form->oprcode) || kluster_runs_given_query(form->oprcode)))
 				(void) note_function(form->oprcode, search);
 		}
 		ReleaseSysCacheList(namesakes);
@@ -260,6 +271,8 @@ note_text(Search *search, const char *text)
 	const char *at = text;
 	const char *no_query_until = text;
 	const char *field = NULL;
+	const char *dot_of_value = NULL; /* behind a parenthesis, where a value of any type can have a field */
+	bool is_of_value = false;
 
 	while (*at != '\0')
 	{
@@ -268,14 +281,20 @@ note_text(Search *search, const char *text)
 		bool may_be_query = at >= no_query_until;
 		const char *next;
 		bool may_be_field = is_qualified || at == field;
+		bool begins_literal = at > text && at[-1] == '\'';
 		char *word;
 
 		while (is_in_word(at[length]))
 			length++;
 		if (length == 0)
 		{
-			if (*at == '.')
+			if (*at == ')')
+				dot_of_value = next_token(at + 1);
+			else if (*at == '.')
+			{
 				field = next_token(at + 1);
+				is_of_value = at == dot_of_value;
+			}
 			else if (*at == '"' && at == field)
 				field++;
 			else
@@ -293,6 +312,8 @@ note_text(Search *search, const char *text)
 				   : downcase_truncate_identifier(at, length, false);
 		truncate_identifier(word, (int) strlen(word), false);
 		at += length + strspn(at + length, "\"" BLANKS);
+		if (strcmp(word, "execute") == 0 && !is_qualified && !begins_literal)
+			note_unknown_query(search);
 		if (may_be_query || strcmp(word, "from") != 0)
 			note_word(search, word);
 		note_name(search, word, !is_qualified && *at != '.' && !search->has_own_path);
@@ -306,7 +327,7 @@ note_text(Search *search, const char *text)
 		if (*next == '(' && strcmp(word, "current_setting") == 0)
 			note_written_setting(search, next_token(next + 1));
 		else if (*next == '(' || may_be_field)
-			note_namesakes(search, word, *next != '(');
+			note_namesakes(search, word, *next != '(' && !is_of_value);
 	}
 	note_quoted_names(search, text);
 }
@@ -364,13 +385,36 @@ note_defaults(Search *search, HeapTuple function)
 	(void) note_node(stringToNode(TextDatumGetCString(defaults)), search);
 }
 
+/* The aggregate itself is always marked as IMMUTABLE. */
 static void
-note_built_in(Search *search, const char *name)
+note_aggregate(Search *search, Oid function)
 {
-	/* These are all that make a query of their arguments. */
-	if (strstr(name, "_to_xml") != NULL || strcmp(name, "ts_stat") == 0 || strcmp(name, "ts_rewrite") == 0)
-		note_unknown_query(search);
-	note_word(search, name);
+	HeapTuple tuple = SearchSysCache1(AGGFNOID, ObjectIdGetDatum(function));
+	Form_pg_aggregate form;
+
+	if (!HeapTupleIsValid(tuple))
+		return;
+	form = (Form_pg_aggregate) GETSTRUCT(tuple);
+	search->seen = lappend_oid(search->seen, function);
+	(void) note_function(form->aggtransfn, search);
+	(void) note_function(form->aggfinalfn, search);
+	(void) note_function(form->aggcombinefn, search);
+	(void) note_function(form->aggmtransfn, search);
+	(void) note_function(form->aggminvtransfn, search);
+	(void) note_function(form->aggmfinalfn, search);
+	ReleaseSysCache(tuple);
+}
+
+static void
+note_checks(Search *search, Oid domain)
+{
+	/* It must last as long as the context, whose reset releases the constraints. */
+	DomainConstraintRef *reference = palloc0(sizeof(DomainConstraintRef));
+	ListCell *cell;
+
+	InitDomainConstraintRef(domain, reference, CurrentMemoryContext, false);
+	foreach(cell, reference->constraints)
+		(void) note_node((Node *) lfirst_node(DomainConstraintState, cell)->check_expr, search);
 }
 
 static bool
@@ -385,13 +429,17 @@ note_function(Oid function, void *context)
 		return false;
 	search->found.has_times |= kluster_may_hold_times(((Form_pg_proc) GETSTRUCT(tuple))->prorettype);
 	note_defaults(search, tuple);
+	if (function >= FirstNormalObjectId && ((Form_pg_proc) GETSTRUCT(tuple))->prokind == PROKIND_AGGREGATE)
+		note_aggregate(search, function);
+	if (kluster_runs_given_query(function))
+		note_unknown_query(search);
 	if (((Form_pg_proc) GETSTRUCT(tuple))->provolatile != PROVOLATILE_IMMUTABLE)
 	{
 		search->seen = lappend_oid(search->seen, function);
 		search->found.on_formats = true;
 		search->found.has_times |= function < FirstNormalObjectId;
 		if (function < FirstNormalObjectId)
-			note_built_in(search, NameStr(((Form_pg_proc) GETSTRUCT(tuple))->proname));
+			note_word(search, NameStr(((Form_pg_proc) GETSTRUCT(tuple))->proname));
 		else if (((Form_pg_proc) GETSTRUCT(tuple))->prosecdef)
 			search->definers = lappend(search->definers, heap_copytuple(tuple));
 		else
@@ -407,7 +455,7 @@ note_setting(Search *search, const Const *name)
 	if (IsA(name, Const) && !name->constisnull)
 		search->found.settings = lappend(search->found.settings, TextDatumGetCString(name->constvalue));
 	else
-		search->found.on_any_setting = true;
+		note_any_setting(search);
 }
 
 static bool
@@ -427,6 +475,8 @@ note_node(Node *node, void *context)
 			char *name = get_rel_name(lfirst_node(RangeTblEntry, cell)->relid);
 
 			search->found.on_user = true;
+			if (name != NULL && strcmp(name, "pg_settings") == 0)
+				note_any_setting(search);
 			if (name != NULL)
 				note_name(search, name, false);
 		}
@@ -435,6 +485,8 @@ note_node(Node *node, void *context)
 	if (IsA(node, FuncExpr))
 		search->found.hides_sequence |= call->funcid == F_NEXTVAL || call->funcid == F_SETVAL_REGCLASS_INT8 ||
 										call->funcid == F_SETVAL_REGCLASS_INT8_BOOL;
+	if (IsA(node, CoerceToDomain))
+		note_checks(search, ((CoerceToDomain *) node)->resulttype);
 	if (IsA(node, SQLValueFunction) && exprType(node) == NAMEOID)
 		note_word(search,
 				  ((SQLValueFunction *) node)->op == SVFOP_CURRENT_SCHEMA ? "current_schema" : "user");
@@ -471,13 +523,10 @@ digest_of(const KlusterReliance *reliance)
 	struct config_generic **parameters = reliance->on_any_setting ? kluster_all_parameters(&count) : NULL;
 	const ListCell *cell;
 
+	/* A sum, because their order can change. The path is among the further settings, unless the functions set their own. */
 	for (int i = 0; i < count; i++)
-		if ((parameters[i]->flags & GUC_CUSTOM_PLACEHOLDER) != 0)
-			digest = with_setting(digest, parameters[i]->name);
-	/* Built-in settings change too often for all of them to count. */
-	if (reliance->on_any_setting)
-		foreach(cell, reliance->words)
-			digest = with_setting(digest, strVal(lfirst(cell)));
+		if (parameters[i]->context >= PGC_SUSET && strcmp(parameters[i]->name, "search_path") != 0)
+			digest += with_setting(0, parameters[i]->name);
 	for (size_t i = 0; reliance->on_formats && i < lengthof(formats); i++)
 		digest = with_setting(digest, formats[i]);
 	foreach(cell, reliance->settings)
