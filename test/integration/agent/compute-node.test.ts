@@ -181,3 +181,10 @@ test('the next trial of a snapshot frees the shared memory of a killed one', asy
   await expect(client.trySnapshot(id, tooNew)).rejects.toThrow('needs PostgreSQL 99');
   expect(sharedMemory.filter((file) => existsSync(file))).toEqual([]);
 });
+
+test('a removal frees the shared memory of a killed trial', async () => {
+  const { second, datadir, sharedMemory } = await killedNode();
+  await rename(join(datadir, 'data'), join(datadir, 'trial'));
+  await client.remove(second);
+  expect(sharedMemory.filter((file) => existsSync(file))).toEqual([]);
+});

@@ -180,8 +180,10 @@ export class PostgresInstance implements EngineInstance {
     if (pid > 0 && identityOf(pid) === null) await this.#endProcessesIn(await realpath(data));
   }
 
-  readonly beforeRemoval = (): Promise<void> =>
-    this.#freeSharedMemory(this.#layout.data, () => this.#installation());
+  readonly beforeRemoval = async (): Promise<void> => {
+    await Promise.allSettled([this.#removeTrial()]);
+    await this.#freeSharedMemory(this.#layout.data, () => this.#installation());
+  };
 
   /** PostgreSQL frees the shared memory of a killed server at its next start. `--check` goes just that far, without recovery. */
   async #freeSharedMemory(data: string, find: () => Promise<PostgresInstallation>): Promise<void> {
