@@ -1,5 +1,5 @@
 import { roundsOf, shown, type Result } from '../page/result.ts';
-import { percentile, rounded } from '../support/statistics.ts';
+import { median, percentile, rounded } from '../support/statistics.ts';
 
 /** Results of the two clients in one round. */
 export interface Round {
@@ -67,16 +67,11 @@ export class Figures {
 
   result(): Result {
     const names = [...new Set(this.#rounds.map(({ scenario }) => scenario))];
-    const outage = (name: string, percent: number): string => {
-      const rounds = this.#rounds.filter(({ scenario }) => scenario === name);
-      // A plain group has no compute node.
-      return shown(
-        percentile(
-          rounds.map(({ compute, direct }) => compute ?? direct),
-          percent,
-        ),
-      );
-    };
+    // A plain group has no compute node.
+    const outages = (name: string): readonly number[] =>
+      this.#rounds
+        .filter(({ scenario }) => scenario === name)
+        .map(({ compute, direct }) => compute ?? direct);
     const lostInRounds = this.#rounds.reduce((total, { lost }) => total + lost, 0);
     const lost = `${shown(Math.max(lostInRounds, this.#lostInTheEnd))} acknowledged writes lost`;
     const failed = this.#unfinished.map((name) => ` A round of "${name}" did not end.`).join('');
@@ -85,10 +80,10 @@ export class Figures {
     return {
       table: [
         ['outage, ms', 'median', 'highest'],
-        ...names.map((name) => [name, outage(name, 50), outage(name, 100)]),
+        ...names.map((name) => [name, shown(median(outages(name))), shown(percentile(outages(name), 100))]),
       ],
       method: `${roundsOf(rounds)}; ${lost}.${failed}`,
-      headline: `writes wait ${outage(killed, 50)} ms after the primary is killed; ${lost}`,
+      headline: `writes wait ${shown(median(outages(killed)))} ms after the primary is killed; ${lost}`,
     };
   }
 
