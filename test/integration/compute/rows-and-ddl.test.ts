@@ -217,3 +217,22 @@ test('killed before its commit, TRUNCATE leaves a large table with its rows and 
   expect(await misplacedTables(pair.node, after)).toEqual([]);
   await after.query('DROP TABLE large, below');
 });
+
+test('signals to a session do not cost it a transaction', async () => {
+  const sql = await pair.node.session();
+  const pid = Number((await column(sql, 'SELECT pg_backend_pid()'))[0]);
+  await sql.query('CREATE TABLE signalled (id int)');
+  // PostgreSQL sends this signal itself, for example when catalogs have changed.
+  let next = setImmediate(function send() {
+    for (let count = 0; count < 5; count++) process.kill(pid, 'SIGUSR1');
+    next = setImmediate(send);
+  });
+  try {
+    for (let round = 0; round < 50; round++)
+      await sql.query("BEGIN; COMMENT ON TABLE signalled IS 'a'; INSERT INTO signalled VALUES (1); COMMIT");
+  } finally {
+    clearImmediate(next);
+  }
+  expect(await column(sql, 'SELECT count(*)::int FROM signalled')).toEqual([50]);
+  await sql.query('DROP TABLE signalled');
+});

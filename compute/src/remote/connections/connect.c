@@ -169,7 +169,10 @@ kluster_is_gone(KlusterConnection *connection)
 	struct pollfd socket = {.fd = mysql_get_socket(connection->mysql), .events = POLLIN};
 
 	/* After some errors the client library closes the socket itself; poll() ignores such a socket. */
-	return socket.fd < 0 || poll(&socket, 1, 0) != 0;
+	if (socket.fd < 0)
+		return true;
+	/* A signal makes poll() fail even if it does not wait, but only if there is nothing to read. */
+	return poll(&socket, 1, 0) > 0;
 }
 
 /* Enables keepalive, so that a lost machine is noticed within half a minute. */

@@ -379,10 +379,14 @@ commit_in_two_phases(List *writers, const KlusterLogTransaction *ddl)
 		leave_in_doubt(writers);
 	RESUME_INTERRUPTS();
 	if (decision == KLUSTER_DECIDED_ABORT)
-		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-						errmsg("the cluster manager has rolled back transaction %s before the commit",
-							   current->name),
-						errhint("Run the transaction again.")));
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 ddl == NULL
+					 ? errmsg("the cluster manager has rolled back transaction %s before the commit",
+							  current->name)
+					 : errmsg("transaction %s was rolled back: the metadata server could not commit its DDL",
+							  current->name),
+				 errhint("Run the transaction again.")));
 	if (decision == KLUSTER_UNDECIDED)
 		ereport(ERROR, (errcode(ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN),
 						errmsg("the metadata server does not answer: the result of transaction %s is unknown",
