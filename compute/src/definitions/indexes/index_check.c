@@ -12,6 +12,7 @@
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
+#include "utils/timestamp.h"
 
 #include "base/compat.h"
 #include "definitions/indexes/index_check.h"
@@ -130,8 +131,13 @@ attempt_repair(void *argument)
 static ErrorData *
 repair_rows(Check *check, const List *keys)
 {
+	/* Any signal ends a pause. */
+	TimestampTz until =
+		TimestampTzPlusMilliseconds(GetCurrentTimestamp(), (int64) MOST_ATTEMPTS * PAUSE_MILLISECONDS);
+
 	check->keys = list_copy(keys);
-	for (int attempt = 0; attempt < MOST_ATTEMPTS && check->keys != NIL; attempt++)
+	for (int attempt = 0; (attempt < MOST_ATTEMPTS || GetCurrentTimestamp() < until) && check->keys != NIL;
+		 attempt++)
 	{
 		ErrorData *error = kluster_try_through_failover(attempt_repair, check);
 		KlusterRows rest;
