@@ -104,3 +104,22 @@ begin; declare c no scroll cursor for select g, (select x from crosstab('select 
 B: update z.s set n = 0
 fetch 1 from c
 commit
+
+-- case: plpgsql-loaded-by-a-trigger
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function setting(k text, i int) returns text stable language sql as $f$ select current_setting('app.' || k, true) from o where id = i $f$
+create function noted() returns trigger language plpgsql as $f$ begin return null; end $f$; create trigger noted after insert on log for each row execute function noted()
+B: begin; set local app.tenant = 'a'; declare c no scroll cursor for select id, setting('tenant', id) as shown from o order by id; fetch 1 from c
+B: insert into log values (1)
+B: fetch 1 from c
+B: commit
+
+-- case: held-cursor-with-asynchronous-commit
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function run(q text, i int) returns text stable language plpgsql as $f$ declare v text; begin execute q into v using i; return v; end $f$
+begin; declare c no scroll cursor with hold for select id, run('select $1 * 2', id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local synchronous_commit = off
+commit
+select count(*) from log
+fetch all from c

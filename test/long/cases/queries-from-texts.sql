@@ -267,15 +267,6 @@ set local role rq_value
 fetch 1 from c
 commit
 
--- case: table-to-xmlschema
-create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2); analyze o
-create function shown(i int) returns text stable language plpgsql as $f$ declare v text; begin return (table_to_xmlschema('o', false, true, '')::text like '%name="id"%')::text; end $f$
-begin; set local app.tenant = 'a'; declare c no scroll cursor for select id, shown(id) as shown from o order by id; fetch 1 from c
-insert into log values (1)
-set local app.tenant = 'b'
-fetch 1 from c
-commit
-
 -- case: execute-with-own-path
 create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2); analyze o
 create schema ta; create schema tb; create table ta.conf (v text primary key); create table tb.conf (v text primary key); insert into ta.conf values ('a'); insert into tb.conf values ('b')

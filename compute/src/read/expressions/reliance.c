@@ -4,15 +4,17 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
 #include "access/htup_details.h"
+#include "access/table.h"
 #include "access/transam.h"
 #include "access/xact.h"
 #include "catalog/pg_aggregate.h"
+#include "catalog/pg_constraint.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
-#include "common/hashfn.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "parser/scansup.h"
@@ -20,15 +22,15 @@
 #include "utils/builtins.h"
 #include "utils/catcache.h"
 #include "utils/fmgroids.h"
-#include "utils/guc_tables.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
 #include "utils/syscache.h"
-#include "utils/typcache.h"
 
 #include "base/compat.h"
 #include "read/calls.h"
 #include "read/expressions/named_objects.h"
 #include "read/expressions/reliance.h"
+#include "read/expressions/setting_digests.h"
 #include "read/own_changes.h"
 
 #define BLANKS " \t\r\n\f\v"
@@ -50,11 +52,20 @@ static const char *const words_of_time[] = {"now",			"current_date",
 /* FROM separates their arguments. */
 static const char *const calls_with_from[] = {"extract", "substring", "trim", "overlay"};
 
+typedef enum Spelling
+{
+	AS_CALL,
+	AS_FIELD_OF_ROW,  /* item.price */
+	AS_FIELD_OF_VALUE /* (id).price */
+} Spelling;
+
 typedef struct Search
 {
 	KlusterReliance found;
-	bool has_own_path; /* the present function, or one of its callers */
-	List *seen;		   /* OIDs of functions */
+	bool has_own_path;		  /* the present function, or one of its callers */
+	List *seen;				  /* OIDs of functions */
+	List *seen_with_own_path; /* they are searched again when the reader's path applies to them */
+	List *domains;			  /* OIDs of those that were seen */
 	List *
 		definers; /* rows of functions with SECURITY DEFINER. They come last, because the user does not matter in them */
 } Search;
@@ -80,11 +91,25 @@ note_name(Search *search, char *name, bool is_searched)
 }
 
 static void
+note_seen(Search *search, Oid function)
+{
+	List **seen = search->has_own_path ? &search->seen_with_own_path : &search->seen;
+
+	*seen = lappend_oid(*seen, function);
+}
+
+static bool
+is_seen(const Search *search, Oid function)
+{
+	return list_member_oid(search->seen, function) ||
+		   (search->has_own_path && list_member_oid(search->seen_with_own_path, function));
+}
+
+static void
 note_any_setting(Search *search)
 {
 	search->found.on_any_setting = true;
-	if (!search->has_own_path)
-		search->found.settings = lappend(search->found.settings, pstrdup("search_path"));
+	search->found.on_schemas |= !search->has_own_path;
 }
 
 static void
@@ -139,9 +164,20 @@ note_written_setting(Search *search, const char *argument)
 		note_any_setting(search);
 }
 
-/* `as_field`: only those that can be called like a column, as in `item.price`. */
+static bool
+may_be_called(Form_pg_proc function, Spelling spelling)
+{
+	if (spelling == AS_CALL)
+		return true;
+	if (function->oid < FirstNormalObjectId)
+		return spelling == AS_FIELD_OF_VALUE && kluster_runs_given_query(function->oid);
+	return function->pronargs > 0 &&
+		   (spelling == AS_FIELD_OF_VALUE || type_is_rowtype(function->proargtypes.values[0]) ||
+			IsPolymorphicType(function->proargtypes.values[0]));
+}
+
 static void
-note_namesakes(Search *search, const char *name, bool as_field)
+note_namesakes(Search *search, const char *name, Spelling spelling)
 {
 	CatCList *namesakes = SearchSysCacheList1(PROCNAMEARGSNSP, CStringGetDatum(name));
 
@@ -149,9 +185,7 @@ note_namesakes(Search *search, const char *name, bool as_field)
 	{
 		Form_pg_proc form = (Form_pg_proc) GETSTRUCT(&namesakes->members[i]->tuple);
 
-		if (!as_field || (form->oid >= FirstNormalObjectId && form->pronargs > 0 &&
-						  (type_is_rowtype(form->proargtypes.values[0]) ||
-						   IsPolymorphicType(form->proargtypes.values[0]))))
+		if (may_be_called(form, spelling))
 			(void) note_function(form->oid, search);
 	}
 	ReleaseSysCacheList(namesakes);
@@ -197,7 +231,7 @@ note_whole_name(Search *search, char *name, const char *text, const char *at, co
 	note_name(search, name, !is_qualified && *end != '.' && !search->has_own_path);
 	end = next_token(end);
 	if (*end == '(' || is_qualified)
-		note_namesakes(search, name, *end != '(');
+		note_namesakes(search, name, *end == '(' ? AS_CALL : AS_FIELD_OF_ROW);
 }
 
 /* They can have any characters. A quote in a literal or comment would shift the pairs, so each one counts as a beginning. */
@@ -272,7 +306,7 @@ note_text(Search *search, const char *text)
 	const char *no_query_until = text;
 	const char *field = NULL;
 	const char *dot_of_value = NULL; /* behind a parenthesis, where a value of any type can have a field */
-	bool is_of_value = false;
+	Spelling as_field = AS_FIELD_OF_ROW;
 
 	while (*at != '\0')
 	{
@@ -293,7 +327,7 @@ note_text(Search *search, const char *text)
 			else if (*at == '.')
 			{
 				field = next_token(at + 1);
-				is_of_value = at == dot_of_value;
+				as_field = at == dot_of_value ? AS_FIELD_OF_VALUE : AS_FIELD_OF_ROW;
 			}
 			else if (*at == '"' && at == field)
 				field++;
@@ -327,7 +361,7 @@ note_text(Search *search, const char *text)
 		if (*next == '(' && strcmp(word, "current_setting") == 0)
 			note_written_setting(search, next_token(next + 1));
 		else if (*next == '(' || may_be_field)
-			note_namesakes(search, word, *next != '(' && !is_of_value);
+			note_namesakes(search, word, *next == '(' ? AS_CALL : as_field);
 	}
 	note_quoted_names(search, text);
 }
@@ -381,7 +415,7 @@ note_defaults(Search *search, HeapTuple function)
 
 	if (is_null || form->oid < FirstNormalObjectId)
 		return;
-	search->seen = lappend_oid(search->seen, form->oid);
+	note_seen(search, form->oid);
 	(void) note_node(stringToNode(TextDatumGetCString(defaults)), search);
 }
 
@@ -395,7 +429,7 @@ note_aggregate(Search *search, Oid function)
 	if (!HeapTupleIsValid(tuple))
 		return;
 	form = (Form_pg_aggregate) GETSTRUCT(tuple);
-	search->seen = lappend_oid(search->seen, function);
+	note_seen(search, function);
 	(void) note_function(form->aggtransfn, search);
 	(void) note_function(form->aggfinalfn, search);
 	(void) note_function(form->aggcombinefn, search);
@@ -405,23 +439,47 @@ note_aggregate(Search *search, Oid function)
 	ReleaseSysCache(tuple);
 }
 
+/* From the catalog: the type cache would plan them, with the present search path. */
 static void
 note_checks(Search *search, Oid domain)
 {
-	/* It must last as long as the context, whose reset releases the constraints. */
-	DomainConstraintRef *reference = palloc0(sizeof(DomainConstraintRef));
-	ListCell *cell;
+	HeapTuple tuple =
+		list_member_oid(search->domains, domain) ? NULL : SearchSysCache1(TYPEOID, ObjectIdGetDatum(domain));
+	List *checks = NIL;
+	Relation catalog;
+	SysScanDesc scan;
+	ScanKeyData key;
+	Oid base;
 
-	InitDomainConstraintRef(domain, reference, CurrentMemoryContext, false);
-	foreach(cell, reference->constraints)
-		(void) note_node((Node *) lfirst_node(DomainConstraintState, cell)->check_expr, search);
+	if (!HeapTupleIsValid(tuple))
+		return;
+	base = ((Form_pg_type) GETSTRUCT(tuple))->typbasetype;
+	ReleaseSysCache(tuple);
+	if (!OidIsValid(base))
+		return;
+	search->domains = lappend_oid(search->domains, domain);
+	catalog = table_open(ConstraintRelationId, AccessShareLock);
+	ScanKeyInit(&key, Anum_pg_constraint_contypid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(domain));
+	scan = systable_beginscan(catalog, ConstraintTypidIndexId, true, NULL, 1, &key);
+	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
+	{
+		bool is_null;
+		Datum check = heap_getattr(tuple, Anum_pg_constraint_conbin, RelationGetDescr(catalog), &is_null);
+
+		if (!is_null)
+			checks = lappend(checks, stringToNode(TextDatumGetCString(check)));
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	(void) note_node((Node *) checks, search);
+	note_checks(search, base);
 }
 
 static bool
 note_function(Oid function, void *context)
 {
 	Search *search = context;
-	HeapTuple tuple = function == F_NOW || list_member_oid(search->seen, function)
+	HeapTuple tuple = function == F_NOW || is_seen(search, function)
 						  ? NULL
 						  : SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 
@@ -431,11 +489,14 @@ note_function(Oid function, void *context)
 	note_defaults(search, tuple);
 	if (function >= FirstNormalObjectId && ((Form_pg_proc) GETSTRUCT(tuple))->prokind == PROKIND_AGGREGATE)
 		note_aggregate(search, function);
-	if (kluster_runs_given_query(function))
+	/* Those that describe tables or read a cursor depend on as much as a query. */
+	if (kluster_runs_given_query(function) ||
+		(function < FirstNormalObjectId &&
+		 strstr(NameStr(((Form_pg_proc) GETSTRUCT(tuple))->proname), "_to_xml") != NULL))
 		note_unknown_query(search);
 	if (((Form_pg_proc) GETSTRUCT(tuple))->provolatile != PROVOLATILE_IMMUTABLE)
 	{
-		search->seen = lappend_oid(search->seen, function);
+		note_seen(search, function);
 		search->found.on_formats = true;
 		search->found.has_times |= function < FirstNormalObjectId;
 		if (function < FirstNormalObjectId)
@@ -503,34 +564,24 @@ note_node(Node *node, void *context)
 	return expression_tree_walker(node, note_node, search);
 }
 
-/* A setting of the application is unknown at first, and empty once its change has ended. */
-static uint64
-with_setting(uint64 digest, const char *name)
-{
-	const char *value = GetConfigOption(name, true, false);
-
-	if (value == NULL || *value == '\0')
-		return digest;
-	digest = hash_bytes_extended((const unsigned char *) name, (int) strlen(name), digest);
-	return hash_bytes_extended((const unsigned char *) value, (int) strlen(value), digest);
-}
-
 static uint64
 digest_of(const KlusterReliance *reliance)
 {
 	uint64 digest = reliance->on_user ? GetUserId() : 0;
-	int count = 0;
-	struct config_generic **parameters = reliance->on_any_setting ? kluster_all_parameters(&count) : NULL;
 	const ListCell *cell;
 
-	/* A sum, because their order can change. The path is among the further settings, unless the functions set their own. */
-	for (int i = 0; i < count; i++)
-		if (parameters[i]->context >= PGC_SUSET && strcmp(parameters[i]->name, "search_path") != 0)
-			digest += with_setting(0, parameters[i]->name);
+	if (reliance->on_any_setting)
+	{
+		digest += kluster_digest_of_changed_settings();
+		foreach(cell, reliance->words)
+			digest = kluster_with_setting(digest, strVal(lfirst(cell)));
+	}
+	if (reliance->on_schemas)
+		digest += kluster_digest_of_schemas();
 	for (size_t i = 0; reliance->on_formats && i < lengthof(formats); i++)
-		digest = with_setting(digest, formats[i]);
+		digest = kluster_with_setting(digest, formats[i]);
 	foreach(cell, reliance->settings)
-		digest = with_setting(digest, lfirst(cell));
+		digest = kluster_with_setting(digest, lfirst(cell));
 	return digest;
 }
 
@@ -567,9 +618,9 @@ kluster_reliance_of(List *expressions)
 	search.found.on_user = on_user;
 	search.found.digest = digest_of(&search.found);
 	if (search.found.on_formats)
-		search.found.zone = with_setting(0, "TimeZone");
+		search.found.zone = kluster_with_setting(0, "TimeZone");
 	if (search.found.searched != NIL)
-		search.found.path = with_setting(0, "search_path");
+		search.found.path = kluster_with_setting(0, "search_path");
 	search.found.names = kluster_digest_of_names(search.found.searched);
 	return search.found;
 }
@@ -583,10 +634,10 @@ kluster_relies(const KlusterReliance *reliance)
 bool
 kluster_still_holds(const KlusterReliance *reliance)
 {
-	if (reliance->on_formats && with_setting(0, "TimeZone") != reliance->zone &&
+	if (reliance->on_formats && kluster_with_setting(0, "TimeZone") != reliance->zone &&
 		(reliance->has_times || reliance->is_opaque || kluster_named_objects(reliance->words).has_times))
 		return false;
-	if (reliance->searched != NIL && with_setting(0, "search_path") != reliance->path &&
+	if (reliance->searched != NIL && kluster_with_setting(0, "search_path") != reliance->path &&
 		kluster_digest_of_names(reliance->searched) != reliance->names)
 		return false;
 	return digest_of(reliance) == reliance->digest;

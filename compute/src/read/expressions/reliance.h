@@ -15,7 +15,8 @@ typedef struct KlusterReliance
 {
 	bool on_user;
 	bool on_formats;	 /* the settings for conversions; the time zone only if times can occur */
-	bool on_any_setting; /* that a session can change, because a name or a query is computed */
+	bool on_any_setting; /* because a name or a query is computed (setting_digests.h) */
+	bool on_schemas;	 /* likewise, on all that the reader's search path finds */
 	List *settings;		 /* further names */
 	uint64 digest;		 /* of their values when it was found */
 

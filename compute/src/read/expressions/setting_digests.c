@@ -1,0 +1,107 @@
+/*
+ * setting_digests.c: see setting_digests.h.
+ */
+#include "postgres.h"
+
+#include "catalog/namespace.h"
+#include "catalog/pg_namespace.h"
+#include "common/hashfn.h"
+#include "utils/guc_tables.h"
+
+#include "base/compat.h"
+#include "read/expressions/setting_digests.h"
+
+/* LOGGING_WHAT has application_name, and UNGROUPED has role. */
+static const enum config_group groups_for_results[] = {CLIENT_CONN_STATEMENT,	CLIENT_CONN_LOCALE,
+													   COMPAT_OPTIONS_PREVIOUS, LOGGING_WHAT,
+													   CUSTOM_OPTIONS,			UNGROUPED};
+
+static const char *const exempt_prefixes[] = {"kluster.", "transaction_", "default_transaction_",
+											  "client_min_messages", "search_path"};
+
+static const char *
+or_empty(const char *text)
+{
+	return text == NULL ? "" : text;
+}
+
+static uint64
+with_text(uint64 digest, const char *text)
+{
+	return hash_bytes_extended((const unsigned char *) text, (int) strlen(text), digest);
+}
+
+/* A setting of the application is unknown at first, and empty once its change has ended. */
+uint64
+kluster_with_setting(uint64 digest, const char *name)
+{
+	const char *value = or_empty(GetConfigOption(name, true, false));
+
+	return *value == '\0' ? digest : with_text(with_text(digest, name), value);
+}
+
+/* Those with a unit are timeouts and sizes. */
+static bool
+may_change_results(const struct config_generic *parameter)
+{
+	bool is_in_group = false;
+
+	for (size_t i = 0; i < lengthof(groups_for_results); i++)
+		is_in_group |= parameter->group == groups_for_results[i];
+	for (size_t i = 0; is_in_group && i < lengthof(exempt_prefixes); i++)
+		if (strncmp(parameter->name, exempt_prefixes[i], strlen(exempt_prefixes[i])) == 0)
+			return false;
+	return is_in_group && (parameter->flags & GUC_UNIT) == 0;
+}
+
+#define IS_CHANGED(type) \
+	(*((const struct type *) parameter)->variable != ((const struct type *) parameter)->reset_val)
+
+/* So a library that brings its settings, or a reload of the configuration, changes nothing. */
+static bool
+differs_from_default(const struct config_generic *parameter)
+{
+	switch (parameter->vartype)
+	{
+		case PGC_BOOL:
+			return IS_CHANGED(config_bool);
+		case PGC_INT:
+			return IS_CHANGED(config_int);
+		case PGC_REAL:
+			return IS_CHANGED(config_real);
+		case PGC_ENUM:
+			return IS_CHANGED(config_enum);
+		default:
+			return strcmp(or_empty(*((const struct config_string *) parameter)->variable),
+						  or_empty(((const struct config_string *) parameter)->reset_val)) != 0;
+	}
+}
+
+uint64
+kluster_digest_of_changed_settings(void)
+{
+	int count = 0;
+	struct config_generic **parameters = kluster_all_parameters(&count);
+	uint64 digest = 0;
+
+	/* A sum, because their order can change. */
+	for (int i = 0; i < count; i++)
+		if (may_change_results(parameters[i]) && differs_from_default(parameters[i]))
+			digest += kluster_with_setting(with_text(0, parameters[i]->name), parameters[i]->name);
+	return digest;
+}
+
+uint64
+kluster_digest_of_schemas(void)
+{
+	int room = fetch_search_path_array(NULL, 0);
+	Oid *schemas = palloc(room * sizeof(Oid));
+	int count = fetch_search_path_array(schemas, room);
+	uint64 digest = 0;
+
+	for (int i = 0; i < Min(count, room); i++)
+		if (schemas[i] != PG_CATALOG_NAMESPACE)
+			digest = hash_bytes_uint32_extended(schemas[i], digest);
+	pfree(schemas);
+	return digest;
+}

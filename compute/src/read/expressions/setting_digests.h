@@ -1,0 +1,18 @@
+/*
+ * setting_digests.h: digests of the present settings, to tell later whether they have changed (reliance.h).
+ */
+#ifndef KLUSTER_SETTING_DIGESTS_H
+#define KLUSTER_SETTING_DIGESTS_H
+
+#include "postgres.h"
+
+/* Adds one setting. An unknown and an empty one leave the digest as it is. */
+extern uint64 kluster_with_setting(uint64 digest, const char *name);
+
+/* Of all that the session has changed, except for those that only govern how statements run, and the search path. */
+extern uint64 kluster_digest_of_changed_settings(void);
+
+/* Of the schemas that the search path finds, so that two spellings of a path are the same. */
+extern uint64 kluster_digest_of_schemas(void);
+
+#endif
