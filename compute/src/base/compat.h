@@ -749,6 +749,15 @@ kluster_all_parameters(int *count)
 #endif
 }
 
+/* Before version 16, the array is PostgreSQL's own. */
+static inline void
+kluster_free_parameters(struct config_generic **parameters)
+{
+#if PG_VERSION_NUM >= 160000
+	pfree(parameters);
+#endif
+}
+
 /* One of PostgreSQL's own parameters with a text value. */
 static inline struct config_string *
 kluster_string_parameter(const char *name)

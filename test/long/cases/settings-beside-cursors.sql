@@ -175,3 +175,151 @@ insert into log values (1)
 set local lock_timeout = '5s'
 fetch 1 from c
 commit
+
+-- case: progress-beside-computed-setting
+create table o (id int primary key); create table log (id int primary key); insert into o select generate_series(1, 30); analyze o
+create function setting(k text, i int) returns text stable language plpgsql as $f$ begin return current_setting('app.' || k, true); end $f$
+set app.tenant = 'a'
+do $$ declare r record; begin for r in select id, setting('tenant', id) as shown from o order by id loop perform set_config('application_name', 'job at ' || r.id, true); insert into log values (r.id); end loop; end $$
+select count(*) from log
+
+-- case: loop-calls-function-that-sets-role
+create table o (id int primary key); create table log (id int primary key); insert into o select generate_series(1, 30); analyze o
+create function setting(k text, i int) returns text stable language plpgsql as $f$ begin return current_setting('app.' || k, true); end $f$
+create role rl_loop; grant rl_loop to current_user; grant select on o to rl_loop; grant select, insert on log to rl_loop
+create function logged(i int) returns void language plpgsql set role = rl_loop as $f$ begin insert into log values (i); end $f$
+do $$ declare r record; begin for r in select id, setting('tenant', id) as shown from o order by id loop perform logged(r.id); end loop; end $$
+select count(*) from log
+
+-- case: role-around-the-write-with-computed-setting
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function setting(k text, i int) returns text stable language plpgsql as $f$ begin return current_setting('app.' || k, true); end $f$
+create role rl_around; grant rl_around to current_user; grant select on o to rl_around; grant select, insert on log to rl_around
+begin; set local app.tenant = 'a'; declare c no scroll cursor for select id, setting('tenant', id) as shown from o order by id; fetch 1 from c
+set local role rl_around; insert into log values (1); reset role
+fetch 1 from c
+commit
+
+-- case: role-after-the-write-with-computed-setting
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function setting(k text, i int) returns text stable language plpgsql as $f$ begin return current_setting('app.' || k, true); end $f$
+create role rl_after; grant rl_after to current_user; grant select on o to rl_after; grant select, insert on log to rl_after
+begin; set local app.tenant = 'a'; declare c no scroll cursor for select id, setting('tenant', id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local role rl_after
+fetch 1 from c
+commit
+
+-- case: path-beside-computed-setting
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function setting(k text, i int) returns text stable language plpgsql as $f$ begin return current_setting('app.' || k, true); end $f$
+create schema ta
+begin; set local app.tenant = 'a'; declare c no scroll cursor for select id, setting('tenant', id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local search_path = ta, public
+fetch 1 from c
+commit
+
+-- case: path-reset-before-commit-of-held-cursor
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function setting(k text, i int) returns text stable language plpgsql as $f$ begin return current_setting('app.' || k, true); end $f$
+create schema ta
+set search_path = ta, public
+begin; set local app.tenant = 'a'; declare c no scroll cursor with hold for select id, setting('tenant', id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+reset search_path
+commit
+select count(*) from log
+fetch all from c
+
+-- case: zone-beside-computed-setting
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function setting(k text, i int) returns text stable language plpgsql as $f$ begin return current_setting('app.' || k, true); end $f$
+begin; set local app.tenant = 'a'; set local timezone = 'UTC'; declare c no scroll cursor for select id, setting('tenant', id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local timezone = 'Asia/Tokyo'
+fetch 1 from c
+commit
+
+-- case: definer-below-function-with-own-path
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function run(q text, i int) returns text stable security definer language plpgsql as $f$ declare v text; begin execute q into v using i; return v; end $f$
+create function wrapper(i int) returns text stable set search_path = public language plpgsql as $f$ begin return run('select $1 * 2', i); end $f$
+create schema ta
+begin; declare c no scroll cursor for select id, wrapper(id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local search_path = ta, public
+fetch 1 from c
+commit
+
+-- case: header-of-a-dump
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function run(q text, i int) returns text stable language plpgsql as $f$ declare v text; begin execute q into v using i; return v; end $f$
+begin; declare c no scroll cursor for select id, run('select $1 * 2', id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set statement_timeout = 0; set lock_timeout = 0; set client_encoding = 'UTF8'; set standard_conforming_strings = on; set check_function_bodies = false; set xmloption = content; set client_min_messages = warning; set default_tablespace = ''; set default_table_access_method = heap
+fetch 1 from c
+commit
+
+-- case: function-bodies-unchecked-in-a-loop
+create table o (id int primary key); create table log (id int primary key); insert into o select generate_series(1, 30); analyze o
+create function run(q text, i int) returns text stable language plpgsql as $f$ declare v text; begin execute q into v using i; return v; end $f$
+do $$ declare r record; begin for r in select id, run('select $1 * 2', id) as shown from o order by id loop insert into log values (r.id); set local check_function_bodies = off; end loop; end $$
+select count(*) from log
+
+-- case: synchronized-scans-turned-off
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function run(q text, i int) returns text stable language plpgsql as $f$ declare v text; begin execute q into v using i; return v; end $f$
+begin; declare c no scroll cursor for select id, run('select $1 * 2', id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local synchronize_seqscans = off
+fetch 1 from c
+commit
+
+-- case: domain-with-array-check-and-other-zone
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create domain word as text check (cardinality(string_to_array(value, ' ')) = 1)
+create function shown(i int) returns text stable language plpgsql as $f$ begin return i::text; end $f$
+begin; set local timezone = 'UTC'; declare c no scroll cursor for select id, shown(id)::word as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local timezone = 'Asia/Tokyo'
+fetch 1 from c
+commit
+
+-- case: own-setting-that-begins-with-transaction
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function run(q text, i int) returns text stable language plpgsql as $f$ declare v text; begin execute q into v using i; return v; end $f$
+begin; set local transaction_context.tenant = 'a'; declare c no scroll cursor for select id, run('select current_setting(''transaction_context.tenant'')', id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local transaction_context.tenant = 'b'
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown = 'b', r.shown::text; exception when feature_not_supported then null; end $$
+commit
+
+-- case: computed-setting-that-begins-with-transaction
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function setting(k text, i int) returns text stable language plpgsql as $f$ begin return current_setting('transaction_vars.' || k, true); end $f$
+begin; set local transaction_vars.tenant = 'a'; declare c no scroll cursor for select id, setting('tenant', id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local transaction_vars.tenant = 'b'
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown = 'b', r.shown::text; exception when feature_not_supported then null; end $$
+commit
+
+-- case: null-equals-in-execute
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function run(q text, i int) returns text stable language plpgsql as $f$ declare v text; begin execute q into v using i; return v; end $f$
+begin; declare c no scroll cursor for select id, run('select ($1 = null)::text', id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local transform_null_equals = on
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown = 'false', 'old value'; exception when feature_not_supported then null; end $$
+commit
+
+-- case: domain-seen-first-under-own-path
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create schema ta; create schema tb; create table ta.conf (v int primary key); create table tb.conf (v int primary key); insert into ta.conf values (10); insert into tb.conf values (0)
+create function fits(i int) returns bool stable language plpgsql as $f$ declare n int; begin execute 'select v from conf' into n; return i < n; end $f$; create domain small as int check (fits(value))
+create function wrapper(i int) returns int stable set search_path = ta language sql begin atomic select (i::small)::int; end
+begin; set local enable_sort = off; set local search_path = ta, public; declare c no scroll cursor for select id, wrapper(id) as other, id::small as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local search_path = tb, public
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert false, 'checked with the former path'; exception when feature_not_supported or check_violation then null; end $$
+commit

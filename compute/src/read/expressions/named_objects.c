@@ -27,11 +27,15 @@ kluster_may_hold_times(Oid type)
 {
 	HeapTuple tuple = SearchSysCache1(TYPEOID, ObjectIdGetDatum(type));
 	char category;
+	Oid element;
 
 	if (!HeapTupleIsValid(tuple))
 		return false;
 	category = ((Form_pg_type) GETSTRUCT(tuple))->typcategory;
+	element = ((Form_pg_type) GETSTRUCT(tuple))->typelem;
 	ReleaseSysCache(tuple);
+	if (category == TYPCATEGORY_ARRAY && OidIsValid(element))
+		return kluster_may_hold_times(element);
 	return category != TYPCATEGORY_BOOLEAN && category != TYPCATEGORY_NUMERIC &&
 		   category != TYPCATEGORY_STRING && category != TYPCATEGORY_ENUM && type != UUIDOID &&
 		   type != JSONOID && type != JSONBOID;

@@ -30,7 +30,6 @@
 #include "read/calls.h"
 #include "read/expressions/named_objects.h"
 #include "read/expressions/reliance.h"
-#include "read/expressions/setting_digests.h"
 #include "read/own_changes.h"
 
 #define BLANKS " \t\r\n\f\v"
@@ -59,15 +58,26 @@ typedef enum Spelling
 	AS_FIELD_OF_VALUE /* (id).price */
 } Spelling;
 
+typedef struct Seen
+{
+	List *oids;
+	List *with_own_path; /* they are searched again when the reader's path applies to them */
+} Seen;
+
+/* A function with SECURITY DEFINER. */
+typedef struct Definer
+{
+	HeapTuple row;
+	bool has_own_path; /* one of its callers */
+} Definer;
+
 typedef struct Search
 {
 	KlusterReliance found;
-	bool has_own_path;		  /* the present function, or one of its callers */
-	List *seen;				  /* OIDs of functions */
-	List *seen_with_own_path; /* they are searched again when the reader's path applies to them */
-	List *domains;			  /* OIDs of those that were seen */
-	List *
-		definers; /* rows of functions with SECURITY DEFINER. They come last, because the user does not matter in them */
+	bool has_own_path; /* the present function, or one of its callers */
+	Seen functions;
+	Seen domains;
+	List *definers; /* they come last, because the user does not matter in them */
 } Search;
 
 static bool note_node(Node *node, void *context);
@@ -91,24 +101,24 @@ note_name(Search *search, char *name, bool is_searched)
 }
 
 static void
-note_seen(Search *search, Oid function)
+note_seen(const Search *search, Seen *seen, Oid object)
 {
-	List **seen = search->has_own_path ? &search->seen_with_own_path : &search->seen;
+	List **oids = search->has_own_path ? &seen->with_own_path : &seen->oids;
 
-	*seen = lappend_oid(*seen, function);
+	*oids = lappend_oid(*oids, object);
 }
 
 static bool
-is_seen(const Search *search, Oid function)
+is_seen(const Search *search, const Seen *seen, Oid object)
 {
-	return list_member_oid(search->seen, function) ||
-		   (search->has_own_path && list_member_oid(search->seen_with_own_path, function));
+	return list_member_oid(seen->oids, object) ||
+		   (search->has_own_path && list_member_oid(seen->with_own_path, object));
 }
 
 static void
 note_any_setting(Search *search)
 {
-	search->found.on_any_setting = true;
+	search->found.scope = KLUSTER_ALL_SETTINGS;
 	search->found.on_schemas |= !search->has_own_path;
 }
 
@@ -153,6 +163,19 @@ is_plain_name(const char *argument)
 	return *argument == ')' || *argument == ',';
 }
 
+/* Does the argument begin like 'app.' || …? */
+static bool
+has_custom_prefix(const char *argument)
+{
+	size_t length = *argument == '\'' ? strcspn(argument + 1, "'") : 0;
+	const char *end = argument + 1 + length;
+
+	if (length == 0 || *end == '\0' || memchr(argument + 1, '.', length) == NULL)
+		return false;
+	return strncmp(end + 1 + strspn(end + 1, BLANKS), "||", 2) == 0 &&
+		   pg_strncasecmp(argument + 1, "kluster.", strlen("kluster.")) != 0;
+}
+
 /* `argument`: the text behind the parenthesis of current_setting(). */
 static void
 note_written_setting(Search *search, const char *argument)
@@ -160,6 +183,8 @@ note_written_setting(Search *search, const char *argument)
 	if (is_plain_name(argument) && argument[1] != '\'')
 		search->found.settings =
 			lappend(search->found.settings, pnstrdup(argument + 1, strcspn(argument + 1, "'")));
+	else if (has_custom_prefix(argument))
+		search->found.scope = Max(search->found.scope, KLUSTER_CUSTOM_SETTINGS);
 	else
 		note_any_setting(search);
 }
@@ -415,7 +440,7 @@ note_defaults(Search *search, HeapTuple function)
 
 	if (is_null || form->oid < FirstNormalObjectId)
 		return;
-	note_seen(search, form->oid);
+	note_seen(search, &search->functions, form->oid);
 	(void) note_node(stringToNode(TextDatumGetCString(defaults)), search);
 }
 
@@ -429,7 +454,7 @@ note_aggregate(Search *search, Oid function)
 	if (!HeapTupleIsValid(tuple))
 		return;
 	form = (Form_pg_aggregate) GETSTRUCT(tuple);
-	note_seen(search, function);
+	note_seen(search, &search->functions, function);
 	(void) note_function(form->aggtransfn, search);
 	(void) note_function(form->aggfinalfn, search);
 	(void) note_function(form->aggcombinefn, search);
@@ -444,7 +469,7 @@ static void
 note_checks(Search *search, Oid domain)
 {
 	HeapTuple tuple =
-		list_member_oid(search->domains, domain) ? NULL : SearchSysCache1(TYPEOID, ObjectIdGetDatum(domain));
+		is_seen(search, &search->domains, domain) ? NULL : SearchSysCache1(TYPEOID, ObjectIdGetDatum(domain));
 	List *checks = NIL;
 	Relation catalog;
 	SysScanDesc scan;
@@ -457,7 +482,7 @@ note_checks(Search *search, Oid domain)
 	ReleaseSysCache(tuple);
 	if (!OidIsValid(base))
 		return;
-	search->domains = lappend_oid(search->domains, domain);
+	note_seen(search, &search->domains, domain);
 	catalog = table_open(ConstraintRelationId, AccessShareLock);
 	ScanKeyInit(&key, Anum_pg_constraint_contypid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(domain));
 	scan = systable_beginscan(catalog, ConstraintTypidIndexId, true, NULL, 1, &key);
@@ -475,11 +500,20 @@ note_checks(Search *search, Oid domain)
 	note_checks(search, base);
 }
 
+static void
+note_definer(Search *search, HeapTuple function)
+{
+	Definer *definer = palloc(sizeof(Definer));
+
+	*definer = (Definer){.row = heap_copytuple(function), .has_own_path = search->has_own_path};
+	search->definers = lappend(search->definers, definer);
+}
+
 static bool
 note_function(Oid function, void *context)
 {
 	Search *search = context;
-	HeapTuple tuple = function == F_NOW || is_seen(search, function)
+	HeapTuple tuple = function == F_NOW || is_seen(search, &search->functions, function)
 						  ? NULL
 						  : SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 
@@ -496,13 +530,13 @@ note_function(Oid function, void *context)
 		note_unknown_query(search);
 	if (((Form_pg_proc) GETSTRUCT(tuple))->provolatile != PROVOLATILE_IMMUTABLE)
 	{
-		note_seen(search, function);
+		note_seen(search, &search->functions, function);
 		search->found.on_formats = true;
 		search->found.has_times |= function < FirstNormalObjectId;
 		if (function < FirstNormalObjectId)
 			note_word(search, NameStr(((Form_pg_proc) GETSTRUCT(tuple))->proname));
 		else if (((Form_pg_proc) GETSTRUCT(tuple))->prosecdef)
-			search->definers = lappend(search->definers, heap_copytuple(tuple));
+			note_definer(search, tuple);
 		else
 			note_body(search, tuple);
 	}
@@ -570,12 +604,11 @@ digest_of(const KlusterReliance *reliance)
 	uint64 digest = reliance->on_user ? GetUserId() : 0;
 	const ListCell *cell;
 
-	if (reliance->on_any_setting)
-	{
-		digest += kluster_digest_of_changed_settings();
+	if (reliance->scope != KLUSTER_NO_SETTINGS)
+		digest += kluster_digest_of_changed_settings(reliance->scope);
+	if (reliance->scope == KLUSTER_ALL_SETTINGS)
 		foreach(cell, reliance->words)
 			digest = kluster_with_setting(digest, strVal(lfirst(cell)));
-	}
 	if (reliance->on_schemas)
 		digest += kluster_digest_of_schemas();
 	for (size_t i = 0; reliance->on_formats && i < lengthof(formats); i++)
@@ -597,7 +630,13 @@ note_indirect(Search *search)
 		List *added;
 
 		while (definers < list_length(search->definers))
-			note_body(search, list_nth(search->definers, definers++));
+		{
+			const Definer *definer = list_nth(search->definers, definers++);
+
+			search->has_own_path = definer->has_own_path;
+			note_body(search, definer->row);
+		}
+		search->has_own_path = false;
 		if (!search->found.on_user || words == list_length(search->found.words))
 			return;
 		added = list_copy_tail(search->found.words, words);
@@ -628,7 +667,8 @@ kluster_reliance_of(List *expressions)
 bool
 kluster_relies(const KlusterReliance *reliance)
 {
-	return reliance->on_user || reliance->on_formats || reliance->on_any_setting || reliance->settings != NIL;
+	return reliance->on_user || reliance->on_formats || reliance->scope != KLUSTER_NO_SETTINGS ||
+		   reliance->settings != NIL;
 }
 
 bool

@@ -11,14 +11,16 @@
 
 #include "nodes/pg_list.h"
 
+#include "read/expressions/setting_digests.h"
+
 typedef struct KlusterReliance
 {
 	bool on_user;
-	bool on_formats;	 /* the settings for conversions; the time zone only if times can occur */
-	bool on_any_setting; /* because a name or a query is computed (setting_digests.h) */
-	bool on_schemas;	 /* likewise, on all that the reader's search path finds */
-	List *settings;		 /* further names */
-	uint64 digest;		 /* of their values when it was found */
+	bool on_formats;		   /* the settings for conversions; the time zone only if times can occur */
+	KlusterSettingScope scope; /* of further settings, because a name or a query is computed */
+	bool on_schemas;		   /* likewise, on all that the reader's search path finds */
+	List *settings;			   /* further names */
+	uint64 digest;			   /* of their values when it was found */
 
 	List *words;		 /* String nodes, from the bodies of functions */
 	List *searched;		 /* those of them that are looked up in the reader's search path */

@@ -12,12 +12,12 @@
 #include "read/expressions/setting_digests.h"
 
 /* LOGGING_WHAT has application_name, and UNGROUPED has role. */
-static const enum config_group groups_for_results[] = {CLIENT_CONN_STATEMENT,	CLIENT_CONN_LOCALE,
-													   COMPAT_OPTIONS_PREVIOUS, LOGGING_WHAT,
-													   CUSTOM_OPTIONS,			UNGROUPED};
+static const enum config_group groups_for_results[] = {CLIENT_CONN_STATEMENT, CLIENT_CONN_LOCALE,
+													   COMPAT_OPTIONS_PREVIOUS, LOGGING_WHAT, UNGROUPED};
 
-static const char *const exempt_prefixes[] = {"kluster.", "transaction_", "default_transaction_",
-											  "client_min_messages", "search_path"};
+static const char *const exempt_prefixes[] = {"transaction_",		   "default_transaction_",
+											  "client_min_messages",   "search_path",
+											  "check_function_bodies", "synchronize_seqscans"};
 
 static const char *
 or_empty(const char *text)
@@ -40,16 +40,26 @@ kluster_with_setting(uint64 digest, const char *name)
 	return *value == '\0' ? digest : with_text(with_text(digest, name), value);
 }
 
+static bool
+begins_with(const char *name, const char *prefix)
+{
+	return strncmp(name, prefix, strlen(prefix)) == 0;
+}
+
 /* Those with a unit are timeouts and sizes. */
 static bool
-may_change_results(const struct config_generic *parameter)
+may_change_results(const struct config_generic *parameter, KlusterSettingScope scope)
 {
-	bool is_in_group = false;
+	bool is_in_group = strcmp(parameter->name, "transform_null_equals") == 0;
 
+	if (strchr(parameter->name, '.') != NULL)
+		return !begins_with(parameter->name, "kluster.") && (parameter->flags & GUC_UNIT) == 0;
+	if (scope != KLUSTER_ALL_SETTINGS)
+		return false;
 	for (size_t i = 0; i < lengthof(groups_for_results); i++)
 		is_in_group |= parameter->group == groups_for_results[i];
 	for (size_t i = 0; is_in_group && i < lengthof(exempt_prefixes); i++)
-		if (strncmp(parameter->name, exempt_prefixes[i], strlen(exempt_prefixes[i])) == 0)
+		if (begins_with(parameter->name, exempt_prefixes[i]))
 			return false;
 	return is_in_group && (parameter->flags & GUC_UNIT) == 0;
 }
@@ -78,7 +88,7 @@ differs_from_default(const struct config_generic *parameter)
 }
 
 uint64
-kluster_digest_of_changed_settings(void)
+kluster_digest_of_changed_settings(KlusterSettingScope scope)
 {
 	int count = 0;
 	struct config_generic **parameters = kluster_all_parameters(&count);
@@ -86,8 +96,9 @@ kluster_digest_of_changed_settings(void)
 
 	/* A sum, because their order can change. */
 	for (int i = 0; i < count; i++)
-		if (may_change_results(parameters[i]) && differs_from_default(parameters[i]))
+		if (may_change_results(parameters[i], scope) && differs_from_default(parameters[i]))
 			digest += kluster_with_setting(with_text(0, parameters[i]->name), parameters[i]->name);
+	kluster_free_parameters(parameters);
 	return digest;
 }
 

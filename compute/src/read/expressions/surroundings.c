@@ -67,6 +67,8 @@ kluster_run_in(const KlusterSurroundings *surroundings, void (*work)(void *argum
 
 	for (int i = 0; i < count; i++)
 		differs |= take_back(parameters[i], surroundings->level);
+	if (parameters != NULL)
+		kluster_free_parameters(parameters);
 	if (!differs)
 	{
 		work(argument);
