@@ -175,9 +175,11 @@ describe('three nodes with poolers', () => {
       await onNode('START REPLICA');
       const receiver = async () => (await onNode('SHOW REPLICA STATUS'))[0]?.['Replica_IO_Running'];
       await expect.poll(receiver, patiently).toBe('No');
-      // DDL waits for the node only when it has joined again.
       const members = () => probe.rows('SELECT comp_id FROM kluster_all_members');
       await expect.poll(members, patiently).toHaveLength(2);
+      // DDL waits for the node only when it has reported its position again, which another of its workers does.
+      const positions = () => probe.rows('SELECT comp_id FROM kluster_all_ddl_progress');
+      await expect.poll(positions, patiently).toHaveLength(2);
       await tour.sql('CREATE TABLE later (id int PRIMARY KEY)');
       await sqlAt(loginAt(one(comp)), 'INSERT INTO later VALUES (1)');
       expect(await tour.sql('SELECT id FROM later')).toEqual([{ id: 1 }]);
