@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { Page } from 'playwright-core';
+import type { Page, Route } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type {
   ClusterMapJson,
@@ -316,6 +316,24 @@ it('a frozen metadata replica is shown', async () => {
     }),
   );
 }, 300_000);
+
+it('the parameters of a job wait for their titles', async () => {
+  const { jobs } = await installation.client.jobs();
+  const { job_id: id } = the(jobs.findLast(({ job_type: type }) => type === 'create_cluster'));
+  await withPage('/console/', async (page) => {
+    const routes: Route[] = [];
+    await page.route('**/api/openapi.json', (route) => {
+      routes.push(route);
+    });
+    await page.goto(`${installation.url}/console/jobs/${String(id)}`);
+    const parameters = page.locator('main details.card');
+    await parameters.locator('summary').click();
+    expect(await parameters.innerText()).not.toContain('rbr');
+    await expect.poll(() => routes).not.toEqual([]);
+    await routes.at(-1)?.continue();
+    await parameters.getByText('Semi-synchronous replication').waitFor();
+  });
+}, 100_000);
 
 it('no page has words of the API, text that is cut off, or obstacles', async () => {
   const orders = await healthy('orders');
