@@ -1,5 +1,6 @@
+import { once } from 'node:events';
 import { join } from 'node:path';
-import type { Page, Route } from 'playwright-core';
+import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type {
   ClusterMapJson,
@@ -317,21 +318,28 @@ it('a frozen metadata replica is shown', async () => {
   );
 }, 300_000);
 
-it('the parameters of a job wait for their titles', async () => {
+it('the parameters of a job wait for their titles, or tell why these are missing', async () => {
   const { jobs } = await installation.client.jobs();
   const { job_id: id } = the(jobs.findLast(({ job_type: type }) => type === 'create_cluster'));
   await withPage('/console/', async (page) => {
-    const routes: Route[] = [];
-    await page.route('**/api/openapi.json', (route) => {
-      routes.push(route);
+    const release = new AbortController();
+    const released = once(release.signal, 'abort');
+    await page.route('**/api/openapi.json', async (route) => {
+      await released;
+      await route.continue();
     });
     await page.goto(`${installation.url}/console/jobs/${String(id)}`);
     const parameters = page.locator('main details.card');
     await parameters.locator('summary').click();
     expect(await parameters.innerText()).not.toContain('rbr');
-    await expect.poll(() => routes).not.toEqual([]);
-    await routes.at(-1)?.continue();
+    release.abort();
     await parameters.getByText('Semi-synchronous replication').waitFor();
+
+    await page.route('**/api/openapi.json', (route) => route.fulfill({ status: 500, json: {} }));
+    await page.reload();
+    await parameters.locator('summary').click();
+    await parameters.locator('.notice').waitFor();
+    expect(await parameters.innerText()).not.toContain('rbr');
   });
 }, 100_000);
 

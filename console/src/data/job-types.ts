@@ -1,6 +1,10 @@
+import { problemError } from '../../../src/base/client/problem.ts';
+import { withDeadline } from '../../../src/base/core/abort.ts';
 import { idKindOf, type IdKind } from '../../../src/base/core/parameters/references.ts';
 import type { Form } from '../../../src/base/core/titles/plain-words.ts';
 import { client } from './client.ts';
+
+const deadlineMs = 30_000;
 
 /** A parameter, read from its schema in /api/openapi.json. So new job types need no code here. */
 export interface Parameter extends Form {
@@ -93,8 +97,11 @@ function jobTypeOf(name: string, schema: Members): JobType | undefined {
 
 /** All job types of this manager, by name. */
 export async function readJobTypes(signal: AbortSignal): Promise<ReadonlyMap<string, JobType>> {
-  const response = await fetch(`${client.url}/api/openapi.json`, { signal });
-  const document = members(await response.json());
+  const document = await withDeadline(deadlineMs, signal, async (bounded) => {
+    const response = await fetch(`${client.url}/api/openapi.json`, { signal: bounded });
+    if (!response.ok) throw problemError(client.url, response.status, await response.text());
+    return members(await response.json());
+  });
   const schemas = members(members(document['components'])['schemas']);
   return new Map(
     Object.entries(schemas).flatMap(([name, schema]) => {

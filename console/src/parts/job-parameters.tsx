@@ -7,7 +7,7 @@ import { parameterTitle } from '../../../src/base/core/titles/plain-words.ts';
 import { jobTypesQuery } from '../data/queries.ts';
 import { useSettings } from '../data/settings.tsx';
 import { ClusterOfId } from './cluster-name.tsx';
-import { Loading } from './notices.tsx';
+import { Loading, Problem } from './notices.tsx';
 
 const isText = (value: Json): value is string => typeof value === 'string';
 
@@ -15,8 +15,8 @@ const isText = (value: Json): value is string => typeof value === 'string';
 export function JobParameters({ job: { job_type: type, paras } }: { readonly job: JobJson }) {
   const { words, language } = useSettings();
   const types = useQuery(jobTypesQuery);
-  if (types.isPending) return <Loading />;
-  const parameters = types.data?.get(type)?.parameters;
+  if (types.data === undefined) return types.error === null ? <Loading /> : <Problem error={types.error} />;
+  const parameters = types.data.get(type)?.parameters;
   const textOf = (name: string, value: Json): string => {
     if (typeof value === 'boolean') return value ? words.order.yes : words.order.no;
     if (Array.isArray(value) && value.every(isText)) return value.join(', ');
