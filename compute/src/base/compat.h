@@ -42,6 +42,7 @@
 #include "utils/guc_tables.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
+#include "utils/syscache.h"
 
 #include "base/assertion.h"
 #include "base/icu_key.h"
@@ -882,5 +883,31 @@ kluster_require_usage_of_types(Node *expression, Oid relid)
 #else
 #define KLUSTER_PREPARE_ALL_GENERATED(target, estate) ExecInitStoredGenerated(target, estate, CMD_MERGE)
 #endif
+
+/* False also if the function does not exist. */
+static inline bool
+kluster_may_all_execute(Oid function)
+{
+	if (!SearchSysCacheExists1(PROCOID, ObjectIdGetDatum(function)))
+		return false;
+#if PG_VERSION_NUM >= 160000
+	return object_aclcheck(ProcedureRelationId, function, ACL_ID_PUBLIC, ACL_EXECUTE) == ACLCHECK_OK;
+#else
+	return pg_proc_aclcheck(function, ACL_ID_PUBLIC, ACL_EXECUTE) == ACLCHECK_OK;
+#endif
+}
+
+/* Does it print or read values of any type, without naming a function for that? */
+static inline bool
+kluster_converts_without_call(const Node *node)
+{
+#if PG_VERSION_NUM >= 170000
+	return IsA(node, XmlExpr) || IsA(node, JsonConstructorExpr) || IsA(node, JsonExpr);
+#elif PG_VERSION_NUM >= 160000
+	return IsA(node, XmlExpr) || IsA(node, JsonConstructorExpr);
+#else
+	return IsA(node, XmlExpr);
+#endif
+}
 
 #endif

@@ -34,6 +34,8 @@ kluster_may_hold_times(Oid type)
 	category = ((Form_pg_type) GETSTRUCT(tuple))->typcategory;
 	element = ((Form_pg_type) GETSTRUCT(tuple))->typelem;
 	ReleaseSysCache(tuple);
+	if (category == TYPCATEGORY_ARRAY && !OidIsValid(element))
+		element = get_base_element_type(type);
 	if (category == TYPCATEGORY_ARRAY && OidIsValid(element))
 		return kluster_may_hold_times(element);
 	return category != TYPCATEGORY_BOOLEAN && category != TYPCATEGORY_NUMERIC &&
@@ -93,6 +95,17 @@ kluster_named_objects(const List *words)
 	return named;
 }
 
+/* A sum, because their order can change. */
+static uint64
+digest_of_candidates(FuncCandidateList candidate)
+{
+	uint64 digest = 0;
+
+	for (; candidate != NULL; candidate = candidate->next)
+		digest += hash_bytes_uint32_extended(candidate->oid, 0);
+	return digest;
+}
+
 uint64
 kluster_digest_of_names(const List *words)
 {
@@ -101,12 +114,16 @@ kluster_digest_of_names(const List *words)
 
 	foreach(cell, words)
 	{
-		FuncCandidateList function =
-			FuncnameGetCandidates(list_make1(lfirst(cell)), -1, NIL, false, false, false, true);
+		const char *word = strVal(lfirst(cell));
+		List *name = list_make1(lfirst(cell));
 
-		digest += hash_bytes_uint32_extended(RelnameGetRelid(strVal(lfirst(cell))), 0);
-		for (; function != NULL; function = function->next)
-			digest += hash_bytes_uint32_extended(function->oid, 0);
+		digest += hash_bytes_uint32_extended(RelnameGetRelid(word), 0);
+		digest += hash_bytes_uint32_extended(TypenameGetTypid(word), 0);
+		digest += hash_bytes_uint32_extended(CollationGetCollid(word), 0);
+		digest += hash_bytes_uint32_extended(get_ts_config_oid(name, true), 0);
+		digest += hash_bytes_uint32_extended(get_ts_dict_oid(name, true), 0);
+		digest += digest_of_candidates(FuncnameGetCandidates(name, -1, NIL, false, false, false, true));
+		digest += digest_of_candidates(OpernameGetCandidates(name, '\0', true));
 	}
 	return digest;
 }

@@ -22,7 +22,7 @@ extern KlusterNamedObjects kluster_named_objects(const List *words);
 /* The queries of these views, and the conditions of these policies. */
 extern List *kluster_named_definitions(const List *words);
 
-/* A digest of the tables and functions that the present search path finds for them. */
+/* A digest of the objects that the present search path finds for them. */
 extern uint64 kluster_digest_of_names(const List *words);
 
 extern bool kluster_may_hold_times(Oid type);

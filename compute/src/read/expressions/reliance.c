@@ -12,6 +12,7 @@
 #include "catalog/pg_aggregate.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_language.h"
+#include "catalog/pg_namespace.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
@@ -35,9 +36,24 @@
 #define BLANKS " \t\r\n\f\v"
 #define OPERATOR_CHARACTERS "+-*/<>=~!@#%^&|`?"
 
-static const char *const formats[] = {
-	"DateStyle",  "IntervalStyle", "extra_float_digits",		"bytea_output", "lc_monetary",
-	"lc_numeric", "lc_time",	   "default_text_search_config"};
+static const char *const formats[] = {"DateStyle",
+									  "IntervalStyle",
+									  "extra_float_digits",
+									  "bytea_output",
+									  "lc_monetary",
+									  "lc_numeric",
+									  "lc_time",
+									  "default_text_search_config",
+									  "timezone_abbreviations",
+									  "array_nulls",
+									  "quote_all_identifiers",
+									  "xmlbinary",
+									  "xmloption",
+									  "row_security"};
+
+/* PostgreSQL's own functions that look names up, or print them as the search path needs them. */
+static const char *const prefixes_of_lookups[] = {"pg_",  "reg",		 "to_reg",
+												  "has_", "format_type", "row_security_active"};
 
 /* Queries count because of privileges and policies. */
 static const char *const words_of_user[] = {"current_user",		   "current_role", "user", "pg_has_role",
@@ -75,6 +91,7 @@ typedef struct Search
 {
 	KlusterReliance found;
 	bool has_own_path; /* the present function, or one of its callers */
+	bool is_in_body;   /* where the right to call a function is checked for whoever reads the row */
 	Seen functions;
 	Seen domains;
 	List *definers; /* they come last, because the user does not matter in them */
@@ -90,6 +107,12 @@ is_among(const char *word, const char *const *words, size_t count)
 		if (strcmp(word, words[i]) == 0)
 			return true;
 	return false;
+}
+
+static bool
+is_in_word(char letter)
+{
+	return isalnum((unsigned char) letter) || letter == '_' || IS_HIGHBIT_SET(letter);
 }
 
 static void
@@ -130,6 +153,30 @@ note_unknown_query(Search *search)
 	search->found.on_user = true;
 }
 
+/* The user counts because of the right to use a schema. */
+static void
+note_lookup(Search *search)
+{
+	search->found.on_schemas |= !search->has_own_path;
+	search->found.on_user = true;
+}
+
+static bool
+looks_up_names(const char *function)
+{
+	for (size_t i = 0; i < lengthof(prefixes_of_lookups); i++)
+		if (strncmp(function, prefixes_of_lookups[i], strlen(prefixes_of_lookups[i])) == 0)
+			return true;
+	return false;
+}
+
+static bool
+is_type_of_names(const char *word)
+{
+	return strncmp(word, "reg", strlen("reg")) == 0 &&
+		   SearchSysCacheExists2(TYPENAMENSP, CStringGetDatum(word), ObjectIdGetDatum(PG_CATALOG_NAMESPACE));
+}
+
 static void
 note_word(Search *search, const char *word)
 {
@@ -163,6 +210,15 @@ is_plain_name(const char *argument)
 	return *argument == ')' || *argument == ',';
 }
 
+static bool
+is_custom_prefix(const char *text, size_t length)
+{
+	for (size_t i = 0; i < length; i++)
+		if (!is_in_word(text[i]) && text[i] != '.')
+			return false;
+	return memchr(text, '.', length) != NULL;
+}
+
 /* Does the argument begin like 'app.' || …? */
 static bool
 has_custom_prefix(const char *argument)
@@ -170,10 +226,9 @@ has_custom_prefix(const char *argument)
 	size_t length = *argument == '\'' ? strcspn(argument + 1, "'") : 0;
 	const char *end = argument + 1 + length;
 
-	if (length == 0 || *end == '\0' || memchr(argument + 1, '.', length) == NULL)
+	if (length == 0 || *end == '\0' || !is_custom_prefix(argument + 1, length))
 		return false;
-	return strncmp(end + 1 + strspn(end + 1, BLANKS), "||", 2) == 0 &&
-		   pg_strncasecmp(argument + 1, "kluster.", strlen("kluster.")) != 0;
+	return strncmp(end + 1 + strspn(end + 1, BLANKS), "||", 2) == 0;
 }
 
 /* `argument`: the text behind the parenthesis of current_setting(). */
@@ -214,12 +269,6 @@ note_namesakes(Search *search, const char *name, Spelling spelling)
 			(void) note_function(form->oid, search);
 	}
 	ReleaseSysCacheList(namesakes);
-}
-
-static bool
-is_in_word(char letter)
-{
-	return isalnum((unsigned char) letter) || letter == '_' || IS_HIGHBIT_SET(letter);
 }
 
 /* Skips blanks and comments. Only for looking ahead: within a literal, what seems to be a comment is none. */
@@ -302,7 +351,7 @@ is_compiled(Oid function)
 	return language == ClanguageId || language == INTERNALlanguageId;
 }
 
-/* The users' operators that begin here. Those in C do not count, or each % would be pg_trgm's. */
+/* The users' operators that begin here. Functions in C do not count, or each % would be pg_trgm's. */
 static void
 note_operators(Search *search, const char *at)
 {
@@ -316,8 +365,12 @@ note_operators(Search *search, const char *at)
 		{
 			Form_pg_operator form = (Form_pg_operator) GETSTRUCT(&namesakes->members[i]->tuple);
 
-			if (form->oid >= FirstNormalObjectId && OidIsValid(form->oprcode) &&
-				(!is_compiled(form->oprcode) || kluster_runs_given_query(form->oprcode)))
+			if (form->oid < FirstNormalObjectId || !OidIsValid(form->oprcode))
+				continue;
+			if (!search->has_own_path)
+				search->found.searched =
+					list_append_unique(search->found.searched, makeString(pstrdup(NameStr(form->oprname))));
+			if (!is_compiled(form->oprcode) || kluster_runs_given_query(form->oprcode))
 				(void) note_function(form->oprcode, search);
 		}
 		ReleaseSysCacheList(namesakes);
@@ -375,6 +428,8 @@ note_text(Search *search, const char *text)
 			note_unknown_query(search);
 		if (may_be_query || strcmp(word, "from") != 0)
 			note_word(search, word);
+		if (is_type_of_names(word))
+			note_lookup(search);
 		note_name(search, word, !is_qualified && *at != '.' && !search->has_own_path);
 		if (*at == '(' && is_among(word, calls_with_from, lengthof(calls_with_from)))
 			no_query_until = at + 1 + strcspn(at + 1, "()*\n");
@@ -391,8 +446,9 @@ note_text(Search *search, const char *text)
 	note_quoted_names(search, text);
 }
 
-static bool
-sets_path(HeapTuple function)
+/* NULL if it sets none. */
+static const char *
+own_path_of(HeapTuple function)
 {
 	bool is_null;
 	Datum array = SysCacheGetAttr(PROCOID, function, Anum_pg_proc_proconfig, &is_null);
@@ -400,12 +456,12 @@ sets_path(HeapTuple function)
 	int count;
 
 	if (is_null)
-		return false;
+		return NULL;
 	deconstruct_array(DatumGetArrayTypeP(array), TEXTOID, -1, false, TYPALIGN_INT, &settings, NULL, &count);
 	for (int i = 0; i < count; i++)
 		if (strncmp(TextDatumGetCString(settings[i]), "search_path=", strlen("search_path=")) == 0)
-			return true;
-	return false;
+			return TextDatumGetCString(settings[i]);
+	return NULL;
 }
 
 static void
@@ -413,7 +469,9 @@ note_body(Search *search, HeapTuple function)
 {
 	Form_pg_proc form = (Form_pg_proc) GETSTRUCT(function);
 	const char *language = get_language_name(form->prolang, false);
+	const char *path = own_path_of(function);
 	bool had_own_path = search->has_own_path;
+	bool was_in_body = search->is_in_body;
 	bool is_text;
 	Datum body = SysCacheGetAttr(PROCOID, function, Anum_pg_proc_prosqlbody, &is_text);
 
@@ -421,13 +479,16 @@ note_body(Search *search, HeapTuple function)
 	search->found.is_opaque |= strcmp(language, "sql") != 0 && strcmp(language, "plpgsql") != 0;
 	for (int i = 0; i < form->pronargs; i++)
 		search->found.has_times |= kluster_may_hold_times(form->proargtypes.values[i]);
-	search->has_own_path |= sets_path(function);
+	search->found.on_user |= path != NULL && strstr(path, "$user") != NULL;
+	search->has_own_path |= path != NULL;
+	search->is_in_body = true;
 	if (is_text)
 		note_text(search,
 				  TextDatumGetCString(SysCacheGetAttr(PROCOID, function, Anum_pg_proc_prosrc, &is_text)));
 	else
 		(void) note_node(stringToNode(TextDatumGetCString(body)), search);
 	search->has_own_path = had_own_path;
+	search->is_in_body = was_in_body;
 }
 
 /* The caller computes them, whatever the volatility and the user of the function. */
@@ -509,6 +570,14 @@ note_definer(Search *search, HeapTuple function)
 	search->definers = lappend(search->definers, definer);
 }
 
+static void
+note_builtin(Search *search, const char *name)
+{
+	note_word(search, name);
+	if (looks_up_names(name))
+		note_lookup(search);
+}
+
 static bool
 note_function(Oid function, void *context)
 {
@@ -517,6 +586,8 @@ note_function(Oid function, void *context)
 						  ? NULL
 						  : SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 
+	if (search->is_in_body && OidIsValid(function) && !search->found.on_user)
+		search->found.on_user = !kluster_may_all_execute(function);
 	if (!HeapTupleIsValid(tuple))
 		return false;
 	search->found.has_times |= kluster_may_hold_times(((Form_pg_proc) GETSTRUCT(tuple))->prorettype);
@@ -534,7 +605,7 @@ note_function(Oid function, void *context)
 		search->found.on_formats = true;
 		search->found.has_times |= function < FirstNormalObjectId;
 		if (function < FirstNormalObjectId)
-			note_word(search, NameStr(((Form_pg_proc) GETSTRUCT(tuple))->proname));
+			note_builtin(search, NameStr(((Form_pg_proc) GETSTRUCT(tuple))->proname));
 		else if (((Form_pg_proc) GETSTRUCT(tuple))->prosecdef)
 			note_definer(search, tuple);
 		else
@@ -544,11 +615,28 @@ note_function(Oid function, void *context)
 	return false;
 }
 
+/* Is it like 'app.' || …? */
+static bool
+joins_custom_prefix(const Node *name)
+{
+	const char *prefix;
+
+	while (IsA(name, OpExpr) && (get_opcode(((const OpExpr *) name)->opno) == F_TEXTCAT ||
+								 get_opcode(((const OpExpr *) name)->opno) == F_TEXTANYCAT))
+		name = linitial(((const OpExpr *) name)->args);
+	if (!IsA(name, Const) || ((const Const *) name)->constisnull)
+		return false;
+	prefix = TextDatumGetCString(((const Const *) name)->constvalue);
+	return is_custom_prefix(prefix, strlen(prefix));
+}
+
 static void
 note_setting(Search *search, const Const *name)
 {
 	if (IsA(name, Const) && !name->constisnull)
 		search->found.settings = lappend(search->found.settings, TextDatumGetCString(name->constvalue));
+	else if (joins_custom_prefix((const Node *) name))
+		search->found.scope = Max(search->found.scope, KLUSTER_CUSTOM_SETTINGS);
 	else
 		note_any_setting(search);
 }
@@ -582,6 +670,8 @@ note_node(Node *node, void *context)
 										call->funcid == F_SETVAL_REGCLASS_INT8_BOOL;
 	if (IsA(node, CoerceToDomain))
 		note_checks(search, ((CoerceToDomain *) node)->resulttype);
+	if (kluster_converts_without_call(node))
+		search->found.on_formats = search->found.has_times = true;
 	if (IsA(node, SQLValueFunction) && exprType(node) == NAMEOID)
 		note_word(search,
 				  ((SQLValueFunction *) node)->op == SVFOP_CURRENT_SCHEMA ? "current_schema" : "user");
@@ -616,6 +706,13 @@ digest_of(const KlusterReliance *reliance)
 	foreach(cell, reliance->settings)
 		digest = kluster_with_setting(digest, lfirst(cell));
 	return digest;
+}
+
+/* The same text finds other schemas for another user, and only the text has the place of pg_catalog. */
+static uint64
+digest_of_path(void)
+{
+	return kluster_with_setting(kluster_digest_of_schemas(), "search_path");
 }
 
 /* Functions with SECURITY DEFINER, and the views and policies that queries lead to. Each can add more of the others. */
@@ -659,7 +756,7 @@ kluster_reliance_of(List *expressions)
 	if (search.found.on_formats)
 		search.found.zone = kluster_with_setting(0, "TimeZone");
 	if (search.found.searched != NIL)
-		search.found.path = kluster_with_setting(0, "search_path");
+		search.found.path = digest_of_path();
 	search.found.names = kluster_digest_of_names(search.found.searched);
 	return search.found;
 }
@@ -677,7 +774,7 @@ kluster_still_holds(const KlusterReliance *reliance)
 	if (reliance->on_formats && kluster_with_setting(0, "TimeZone") != reliance->zone &&
 		(reliance->has_times || reliance->is_opaque || kluster_named_objects(reliance->words).has_times))
 		return false;
-	if (reliance->searched != NIL && kluster_with_setting(0, "search_path") != reliance->path &&
+	if (reliance->searched != NIL && digest_of_path() != reliance->path &&
 		kluster_digest_of_names(reliance->searched) != reliance->names)
 		return false;
 	return digest_of(reliance) == reliance->digest;

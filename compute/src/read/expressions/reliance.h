@@ -16,11 +16,11 @@
 typedef struct KlusterReliance
 {
 	bool on_user;
-	bool on_formats;		   /* the settings for conversions; the time zone only if times can occur */
+	bool on_formats; /* the settings that built-in code reads; the time zone only if times can occur */
 	KlusterSettingScope scope; /* of further settings, because a name or a query is computed */
-	bool on_schemas;		   /* likewise, on all that the reader's search path finds */
-	List *settings;			   /* further names */
-	uint64 digest;			   /* of their values when it was found */
+	bool on_schemas; /* because a name is computed or looked up: on all that the reader's search path finds */
+	List *settings;	 /* further names */
+	uint64 digest;	 /* of their values when it was found */
 
 	List *words;		 /* String nodes, from the bodies of functions */
 	List *searched;		 /* those of them that are looked up in the reader's search path */
