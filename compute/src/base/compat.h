@@ -886,14 +886,14 @@ kluster_require_usage_of_types(Node *expression, Oid relid)
 
 /* False also if the function does not exist. */
 static inline bool
-kluster_may_all_execute(Oid function)
+kluster_may_execute(Oid function, Oid role)
 {
 	if (!SearchSysCacheExists1(PROCOID, ObjectIdGetDatum(function)))
 		return false;
 #if PG_VERSION_NUM >= 160000
-	return object_aclcheck(ProcedureRelationId, function, ACL_ID_PUBLIC, ACL_EXECUTE) == ACLCHECK_OK;
+	return object_aclcheck(ProcedureRelationId, function, role, ACL_EXECUTE) == ACLCHECK_OK;
 #else
-	return pg_proc_aclcheck(function, ACL_ID_PUBLIC, ACL_EXECUTE) == ACLCHECK_OK;
+	return pg_proc_aclcheck(function, role, ACL_EXECUTE) == ACLCHECK_OK;
 #endif
 }
 

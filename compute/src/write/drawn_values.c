@@ -257,7 +257,7 @@ kluster_shares_sequence_with_triggers(ModifyTableState *node)
 		(IsA(outerPlanState(node), ResultState) && outerPlanState(outerPlanState(node)) == NULL) ||
 		!kluster_node_effects(outerPlanState(node)).is_volatile)
 		return false;
-	reliance = kluster_reliance_of(calls);
+	reliance = kluster_search_functions(calls);
 	triggers.words = reliance.words;
 	triggers.hides_sequence = reliance.hides_sequence;
 	if (says(&triggers, "insert"))

@@ -28,7 +28,7 @@ static Forecast
 make_forecast(Oid function)
 {
 	FuncExpr *call = makeFuncExpr(function, VOIDOID, NIL, InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL);
-	KlusterReliance reliance = kluster_reliance_of(list_make1(call));
+	KlusterReliance reliance = kluster_search_functions(list_make1(call));
 	/* PostgreSQL's own get their query as an argument. */
 	Forecast forecast = {function, reliance.is_opaque || function < FirstNormalObjectId, NIL};
 	uint32 shard;

@@ -152,12 +152,12 @@ with_trees(List *trees, Oid catalog_id, Oid index, AttrNumber owner, AttrNumber 
 }
 
 List *
-kluster_named_definitions(const List *words)
+kluster_definitions_of(const List *with_code)
 {
 	List *trees = NIL;
-	ListCell *cell;
+	const ListCell *cell;
 
-	foreach(cell, kluster_named_objects(words).with_code)
+	foreach(cell, with_code)
 		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_VIEW)
 			trees = with_trees(trees, RewriteRelationId, RewriteRelRulenameIndexId, Anum_pg_rewrite_ev_class,
 							   Anum_pg_rewrite_ev_action, lfirst_oid(cell));

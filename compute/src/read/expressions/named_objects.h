@@ -19,8 +19,8 @@ typedef struct KlusterNamedObjects
 /* In all schemas. `words`: String nodes. */
 extern KlusterNamedObjects kluster_named_objects(const List *words);
 
-/* The queries of these views, and the conditions of these policies. */
-extern List *kluster_named_definitions(const List *words);
+/* The queries of these views, and the conditions of the policies of these tables. */
+extern List *kluster_definitions_of(const List *with_code);
 
 /* A digest of the objects that the present search path finds for them. */
 extern uint64 kluster_digest_of_names(const List *words);

@@ -9,6 +9,7 @@
 #include "access/table.h"
 #include "access/transam.h"
 #include "access/xact.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_aggregate.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_language.h"
@@ -16,6 +17,7 @@
 #include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
+#include "common/hashfn.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "parser/scansup.h"
@@ -24,6 +26,7 @@
 #include "utils/catcache.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
+#include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
@@ -36,24 +39,15 @@
 #define BLANKS " \t\r\n\f\v"
 #define OPERATOR_CHARACTERS "+-*/<>=~!@#%^&|`?"
 
-static const char *const formats[] = {"DateStyle",
-									  "IntervalStyle",
-									  "extra_float_digits",
-									  "bytea_output",
-									  "lc_monetary",
-									  "lc_numeric",
-									  "lc_time",
-									  "default_text_search_config",
-									  "timezone_abbreviations",
-									  "array_nulls",
-									  "quote_all_identifiers",
-									  "xmlbinary",
-									  "xmloption",
-									  "row_security"};
+static const char *const formats[] = {
+	"DateStyle",  "IntervalStyle", "extra_float_digits",		 "bytea_output", "lc_monetary",
+	"lc_numeric", "lc_time",	   "default_text_search_config", "array_nulls",	 "quote_all_identifiers",
+	"xmlbinary",  "xmloption"};
 
 /* PostgreSQL's own functions that look names up, or print them as the search path needs them. */
-static const char *const prefixes_of_lookups[] = {"pg_",  "reg",		 "to_reg",
-												  "has_", "format_type", "row_security_active"};
+static const char *const prefixes_of_lookups[] = {
+	"pg_get_", "pg_describe_object", "pg_identify_object", "reg", "to_reg",
+	"has_",	   "format_type",		 "row_security_active"};
 
 /* Queries count because of privileges and policies. */
 static const char *const words_of_user[] = {"current_user",		   "current_role", "user", "pg_has_role",
@@ -167,7 +161,7 @@ looks_up_names(const char *function)
 	for (size_t i = 0; i < lengthof(prefixes_of_lookups); i++)
 		if (strncmp(function, prefixes_of_lookups[i], strlen(prefixes_of_lookups[i])) == 0)
 			return true;
-	return false;
+	return strstr(function, "_is_visible") != NULL;
 }
 
 static bool
@@ -214,7 +208,7 @@ static bool
 is_custom_prefix(const char *text, size_t length)
 {
 	for (size_t i = 0; i < length; i++)
-		if (!is_in_word(text[i]) && text[i] != '.')
+		if (!is_in_word(text[i]) && text[i] != '.' && text[i] != '$')
 			return false;
 	return memchr(text, '.', length) != NULL;
 }
@@ -394,6 +388,7 @@ note_text(Search *search, const char *text)
 		const char *next;
 		bool may_be_field = is_qualified || at == field;
 		bool begins_literal = at > text && at[-1] == '\'';
+		bool is_type_of_literal = at > text + 2 && strncmp(at - 3, "'::", 3) == 0;
 		char *word;
 
 		while (is_in_word(at[length]))
@@ -428,7 +423,8 @@ note_text(Search *search, const char *text)
 			note_unknown_query(search);
 		if (may_be_query || strcmp(word, "from") != 0)
 			note_word(search, word);
-		if (is_type_of_names(word))
+		/* The words of a literal are looked up by themselves. */
+		if (!is_type_of_literal && is_type_of_names(word))
 			note_lookup(search);
 		note_name(search, word, !is_qualified && *at != '.' && !search->has_own_path);
 		if (*at == '(' && is_among(word, calls_with_from, lengthof(calls_with_from)))
@@ -479,7 +475,7 @@ note_body(Search *search, HeapTuple function)
 	search->found.is_opaque |= strcmp(language, "sql") != 0 && strcmp(language, "plpgsql") != 0;
 	for (int i = 0; i < form->pronargs; i++)
 		search->found.has_times |= kluster_may_hold_times(form->proargtypes.values[i]);
-	search->found.on_user |= path != NULL && strstr(path, "$user") != NULL;
+	search->found.on_schema_of_user |= path != NULL && strstr(path, "$user") != NULL;
 	search->has_own_path |= path != NULL;
 	search->is_in_body = true;
 	if (is_text)
@@ -586,8 +582,8 @@ note_function(Oid function, void *context)
 						  ? NULL
 						  : SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 
-	if (search->is_in_body && OidIsValid(function) && !search->found.on_user)
-		search->found.on_user = !kluster_may_all_execute(function);
+	if (search->is_in_body && OidIsValid(function) && !kluster_may_execute(function, ACL_ID_PUBLIC))
+		search->found.restricted = list_append_unique_oid(search->found.restricted, function);
 	if (!HeapTupleIsValid(tuple))
 		return false;
 	search->found.has_times |= kluster_may_hold_times(((Form_pg_proc) GETSTRUCT(tuple))->prorettype);
@@ -699,6 +695,11 @@ digest_of(const KlusterReliance *reliance)
 	if (reliance->scope == KLUSTER_ALL_SETTINGS)
 		foreach(cell, reliance->words)
 			digest = kluster_with_setting(digest, strVal(lfirst(cell)));
+	foreach(cell, reliance->restricted)
+		digest = hash_bytes_uint32_extended(kluster_may_execute(lfirst_oid(cell), GetUserId()), digest);
+	if (reliance->on_schema_of_user)
+		digest = hash_bytes_uint32_extended(get_namespace_oid(GetUserNameFromId(GetUserId(), false), true),
+											digest);
 	if (reliance->on_schemas)
 		digest += kluster_digest_of_schemas();
 	for (size_t i = 0; reliance->on_formats && i < lengthof(formats); i++)
@@ -706,6 +707,12 @@ digest_of(const KlusterReliance *reliance)
 	foreach(cell, reliance->settings)
 		digest = kluster_with_setting(digest, lfirst(cell));
 	return digest;
+}
+
+static uint64
+digest_of_zone(void)
+{
+	return kluster_with_setting(kluster_with_setting(0, "TimeZone"), "timezone_abbreviations");
 }
 
 /* The same text finds other schemas for another user, and only the text has the place of pg_catalog. */
@@ -725,6 +732,7 @@ note_indirect(Search *search)
 	for (;;)
 	{
 		List *added;
+		List *with_code;
 
 		while (definers < list_length(search->definers))
 		{
@@ -738,27 +746,41 @@ note_indirect(Search *search)
 			return;
 		added = list_copy_tail(search->found.words, words);
 		words += list_length(added);
-		(void) note_node((Node *) kluster_named_definitions(added), search);
+		with_code = kluster_named_objects(added).with_code;
+		if (with_code != NIL)
+			search->found.settings = lappend(search->found.settings, pstrdup("row_security"));
+		(void) note_node((Node *) kluster_definitions_of(with_code), search);
 	}
+}
+
+KlusterReliance
+kluster_search_functions(List *expressions)
+{
+	Search search = {0};
+	KlusterReliance of_reader;
+
+	(void) note_node((Node *) expressions, &search);
+	of_reader = search.found;
+	of_reader.restricted = list_copy(search.found.restricted);
+	note_indirect(&search);
+	search.found.on_user = of_reader.on_user;
+	search.found.on_schema_of_user = of_reader.on_schema_of_user;
+	search.found.restricted = of_reader.restricted;
+	return search.found;
 }
 
 KlusterReliance
 kluster_reliance_of(List *expressions)
 {
-	Search search = {0};
-	bool on_user;
+	KlusterReliance reliance = kluster_search_functions(expressions);
 
-	(void) note_node((Node *) expressions, &search);
-	on_user = search.found.on_user;
-	note_indirect(&search);
-	search.found.on_user = on_user;
-	search.found.digest = digest_of(&search.found);
-	if (search.found.on_formats)
-		search.found.zone = kluster_with_setting(0, "TimeZone");
-	if (search.found.searched != NIL)
-		search.found.path = digest_of_path();
-	search.found.names = kluster_digest_of_names(search.found.searched);
-	return search.found;
+	reliance.digest = digest_of(&reliance);
+	if (reliance.on_formats)
+		reliance.zone = digest_of_zone();
+	if (reliance.searched != NIL)
+		reliance.path = digest_of_path();
+	reliance.names = kluster_digest_of_names(reliance.searched);
+	return reliance;
 }
 
 bool
@@ -768,16 +790,30 @@ kluster_relies(const KlusterReliance *reliance)
 		   reliance->settings != NIL;
 }
 
-bool
-kluster_still_holds(const KlusterReliance *reliance)
+static bool
+is_unchanged(const KlusterReliance *reliance)
 {
-	if (reliance->on_formats && kluster_with_setting(0, "TimeZone") != reliance->zone &&
+	if (reliance->on_formats && digest_of_zone() != reliance->zone &&
 		(reliance->has_times || reliance->is_opaque || kluster_named_objects(reliance->words).has_times))
 		return false;
 	if (reliance->searched != NIL && digest_of_path() != reliance->path &&
 		kluster_digest_of_names(reliance->searched) != reliance->names)
 		return false;
 	return digest_of(reliance) == reliance->digest;
+}
+
+/* Each FETCH asks, in the memory of its portal. */
+bool
+kluster_still_holds(const KlusterReliance *reliance)
+{
+	MemoryContext lookups =
+		AllocSetContextCreate(CurrentMemoryContext, "kluster reliance", ALLOCSET_SMALL_SIZES);
+	MemoryContext caller = MemoryContextSwitchTo(lookups);
+	bool holds = is_unchanged(reliance);
+
+	MemoryContextSwitchTo(caller);
+	MemoryContextDelete(lookups);
+	return holds;
 }
 
 bool

@@ -16,7 +16,9 @@
 typedef struct KlusterReliance
 {
 	bool on_user;
-	bool on_formats; /* the settings that built-in code reads; the time zone only if times can occur */
+	bool on_schema_of_user; /* a function has "$user" in its own search path */
+	List *restricted;		/* on the right to call these functions */
+	bool on_formats;		/* the settings that built-in code reads; the time zone only if times can occur */
 	KlusterSettingScope scope; /* of further settings, because a name or a query is computed */
 	bool on_schemas; /* because a name is computed or looked up: on all that the reader's search path finds */
 	List *settings;	 /* further names */
@@ -34,6 +36,9 @@ typedef struct KlusterReliance
 
 /* In the current memory context. */
 extern KlusterReliance kluster_reliance_of(List *expressions);
+
+/* The same without the digests, for a caller that only asks what the functions can do. */
+extern KlusterReliance kluster_search_functions(List *expressions);
 
 extern bool kluster_relies(const KlusterReliance *reliance);
 
