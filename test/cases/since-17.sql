@@ -123,3 +123,12 @@ create table p (id int primary key); create table g (id int primary key, p int r
 begin; insert into g values (1, 1)
 alter table g alter d set expression as (id + id)
 rollback
+
+-- case: json-object-of-a-time-beside-another-zone
+create table ev (id int primary key, at timestamptz); create table log (id int primary key); insert into ev select g, '2024-01-01 20:00+00' from generate_series(1, 3) g; analyze ev
+create function label(i int) returns text stable language plpgsql as $f$ begin return i::text; end $f$
+begin; set local enable_sort = off; set local timezone = 'UTC'; declare c no scroll cursor for select id, label(id), json_object('at': at) as shown from ev order by id; fetch 1 from c
+insert into log values (1)
+set local timezone = 'Asia/Tokyo'
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown::text like '%+09:00%', r.shown::text; exception when feature_not_supported then null; end $$
+commit
