@@ -51,6 +51,30 @@ test.for(Object.entries(keys))('a sample by a key of %s', async ([name, { column
   expect(work.rowsRead).toBeLessThan(60_000);
 });
 
+test("an error in InnoDB's number of rows is corrected", async () => {
+  const session = await node.session();
+  const table = '`postgres_$$_public`.misjudged';
+  await session.query('CREATE TABLE misjudged (id int PRIMARY KEY)');
+  await rowsAt(node, 1, `ALTER TABLE ${table} STATS_AUTO_RECALC = 0`);
+  await session.query('INSERT INTO misjudged SELECT generate_series(1, $1::int)', [rows]);
+  const found = [];
+  for (const claimed of [75_000, 82_000, 130_000]) {
+    await rowsAt(
+      node,
+      1,
+      `UPDATE mysql.innodb_table_stats SET n_rows = ${String(claimed)} WHERE table_name = 'misjudged'`,
+    );
+    await rowsAt(node, 1, `FLUSH LOCAL TABLES ${table}`);
+    expect(await rowsAt(node, 1, `EXPLAIN FORMAT=TRADITIONAL SELECT 1 FROM ${table}`)).toMatchObject([
+      { rows: expect.toSatisfy((estimate) => Number(estimate) === claimed) as unknown },
+    ]);
+    await session.query('ANALYZE misjudged');
+    found.push(await analyzedRows(session, 'misjudged'));
+  }
+  await session.query('DROP TABLE misjudged');
+  expect(found).toEqual([near(rows, 1.15), near(rows, 1.05), near(rows, 1.15)]);
+});
+
 test('a sample of long rows is limited by maintenance_work_mem', async () => {
   const session = await node.session();
   await session.query(`CREATE TABLE wide (id int PRIMARY KEY, body text);

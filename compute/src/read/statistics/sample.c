@@ -48,6 +48,10 @@
 #define USUAL_ROWS 30000.0
 #define LEAST_BYTES (1024 * 1024)
 
+/* InnoDB's number of rows comes from 20 pages. These are factors between it and the true number. */
+#define USUAL_ERROR 1.2
+#define OUTDATED_FACTOR 2.5
+
 /* From a table without a known key, the shard returns this many times the wanted rows. */
 #define SCAN_FACTOR 10.0
 
@@ -332,13 +336,13 @@ search_ranges(Sample *sample, List *ranges, int places)
 }
 
 /*
- * The sum of the ranges comes from many more pages than InnoDB's number for the table, which is also too low for a while after a
- * crash. But it includes deleted rows until they are purged, and may be doubled.
+ * The sum of the ranges comes from many more pages than InnoDB's number for the table. But it includes deleted rows until they are purged,
+ * and may be doubled. So it counts only as far as the error of InnoDB's number reaches, unless that is out of date, as after a crash.
  */
 static double
 better_total(double table_rows, double sum)
 {
-	return sum < table_rows * 1.2 || sum > table_rows * 2.5 ? sum : table_rows;
+	return sum > table_rows * OUTDATED_FACTOR ? sum : Min(sum, table_rows * USUAL_ERROR);
 }
 
 static void
