@@ -23,8 +23,8 @@
 #include "utils/rel.h"
 
 #include "base/assertion.h"
+#include "read/expressions/function_search.h"
 #include "read/expressions/named_objects.h"
-#include "read/expressions/reliance.h"
 #include "read/joins/effects.h"
 #include "read/read_ahead.h"
 #include "write/drawn_values.h"

@@ -327,3 +327,20 @@ test('a literal in a derived table keeps its line break', async () => {
   const { rows } = await session.query('SELECT fields FROM kluster.query_on_shard(1, $1) AS fields', [query]);
   expect(rows).toEqual([{ fields: ['3'] }]);
 });
+
+test.for([
+  ['INVOKER', 'session_user'],
+  ['DEFINER', 'session_user'],
+  ['INVOKER', 'getpgusername()'],
+])('early rows are not for another session user (SECURITY %s, %s)', async ([security, user]) => {
+  const session = await node.session();
+  await session.query(`CREATE TABLE IF NOT EXISTS greeted (id int PRIMARY KEY); TRUNCATE greeted;
+    INSERT INTO greeted VALUES (1), (2), (3);
+    CREATE OR REPLACE FUNCTION greeting(id int) RETURNS text STABLE SECURITY ${String(security)} LANGUAGE plpgsql AS
+      $$ BEGIN RETURN ${String(user)}; END $$`);
+  await session.query('BEGIN; DECLARE c NO SCROLL CURSOR FOR SELECT greeting(id) FROM greeted');
+  await session.query('FETCH 1 FROM c; INSERT INTO greeted VALUES (4)');
+  await session.query('SET LOCAL SESSION AUTHORIZATION pg_monitor');
+  await expect(session.query('FETCH 1 FROM c')).rejects.toThrow('as another user or with other settings');
+  await session.query('ROLLBACK');
+});

@@ -264,3 +264,48 @@ insert into log values (1), (2)
 create function first_id() returns int stable language plpgsql as $f$ begin return sign(pg_backend_pid()); end $f$
 create function step(i int) returns int language plpgsql as $f$ begin insert into log values (i + 10); perform set_config('search_path', 'tb, public', true); return i; end $f$
 select step(id) from o where id = 1 union all select id from log where id = (select first_id())
+
+-- case: setting-with-another-prefix
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function shown(k text, i int) returns text stable language plpgsql as $f$ begin return current_setting('shop.' || k) || i; end $f$
+begin; set local enable_sort = off; set local shop.tenant = 'a'; declare c no scroll cursor for select id, shown('tenant', id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local audit.reason = 'export'
+fetch 1 from c
+commit
+
+-- case: execute-beside-setting-in-a-savepoint
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function shown(i int) returns text stable language plpgsql as $f$ declare v text; begin execute 'select $1 * 2' into v using i; return v; end $f$
+begin; set local enable_sort = off; declare c no scroll cursor for select id, shown(id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+savepoint s; set local r4o.reason = 'x'; insert into log values (2); rollback to s
+fetch 1 from c
+commit
+
+-- case: execute-beside-set-and-reset
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function shown(i int) returns text stable language plpgsql as $f$ declare v text; begin execute 'select $1 * 2' into v using i; return v; end $f$
+begin; set local enable_sort = off; declare c no scroll cursor for select id, shown(id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local r4p.reason = 'x'; insert into log values (2); reset r4p.reason
+fetch 1 from c
+commit
+
+-- case: loop-with-execute-and-failed-step
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function shown(i int) returns text stable language plpgsql as $f$ declare v text; begin execute 'select $1 * 2' into v using i; return v; end $f$
+insert into o select generate_series(4, 80); analyze o
+do $$ declare r record; begin for r in select id, shown(id) from o order by id loop insert into log values (r.id); begin perform set_config('r4s.step', 'retry', true); perform 1 / (r.id - r.id); exception when division_by_zero then null; end; end loop; end $$
+select count(*) from log
+
+-- case: empty-placeholder-then-library
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create extension pg_trgm
+create function shown(i int) returns text stable language plpgsql as $f$ declare v text; begin execute 'select $1 * 2' into v using i; return v; end $f$
+B: begin; set local pg_trgm.similarity_threshold = 0.5; commit
+B: begin; set local enable_sort = off; declare c no scroll cursor for select id, shown(id) as shown from o order by id; fetch 1 from c
+B: insert into log values (1)
+B: select similarity('abc', 'abd') > 0
+B: fetch 1 from c
+B: commit

@@ -286,3 +286,92 @@ insert into log values (1)
 set local search_path = tb, public
 fetch 1 from c
 commit
+
+-- case: own-function-named-current-setting
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create schema util
+create function util.current_setting(k text) returns text stable language plpgsql as $f$ begin return pg_catalog.current_setting('r4a.' || k, true); end $f$
+create function shown(i int) returns text stable language plpgsql as $f$ begin return util.current_setting('tenant'); end $f$
+begin; set local enable_sort = off; set local r4a.tenant = 'a'; declare c no scroll cursor for select id, shown(id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local r4a.tenant = 'b'
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown::text = 'b', coalesce(r.shown::text, 'null'); exception when feature_not_supported then null; end $$
+commit
+
+-- case: overload-of-current-setting-with-fallback
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function current_setting(k text, fallback text) returns text stable language plpgsql as $f$ begin return coalesce(nullif(pg_catalog.current_setting(k, true), ''), pg_catalog.current_setting('r4b.' || fallback)); end $f$
+create function shown(i int) returns text stable language plpgsql as $f$ begin return current_setting('r4b.own', 'tenant'::text); end $f$
+begin; set local enable_sort = off; set local r4b.tenant = 'a'; declare c no scroll cursor for select id, shown(id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local r4b.tenant = 'b'
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown::text = 'b', coalesce(r.shown::text, 'null'); exception when feature_not_supported then null; end $$
+commit
+
+-- case: qualified-regclass-printed
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create schema ta; create schema tb
+create table ta.t (id int primary key)
+create function shown(i int) returns text stable language plpgsql as $f$ begin return format('%s', 'ta.t'::regclass); end $f$
+begin; set local enable_sort = off; set local search_path = ta, public; declare c no scroll cursor for select id, shown(id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local search_path = tb, public
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown::text = 'ta.t', coalesce(r.shown::text, 'null'); exception when feature_not_supported then null; end $$
+commit
+
+-- case: qualified-regtype-printed
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create schema ta; create schema tb
+create type ta.mood as enum ('ok')
+create function shown(i int) returns text stable language plpgsql as $f$ begin return 'ta.mood'::regtype; end $f$
+begin; set local enable_sort = off; set local search_path = ta, public; declare c no scroll cursor for select id, shown(id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local search_path = tb, public
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown::text = 'ta.mood', coalesce(r.shown::text, 'null'); exception when feature_not_supported then null; end $$
+commit
+
+-- case: pg-typeof-printed
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create schema ta; create schema tb
+create type ta.mood as enum ('ok')
+create function shown(v anyelement, i int) returns text stable language plpgsql as $f$ begin return format('%s', pg_typeof(v)); end $f$
+begin; set local enable_sort = off; set local search_path = ta, public; declare c no scroll cursor for select id, shown('ok'::ta.mood, id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local search_path = tb, public
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown::text = 'ta.mood', coalesce(r.shown::text, 'null'); exception when feature_not_supported then null; end $$
+commit
+
+-- case: pg-function-with-name-of-relation-as-text
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create schema ta; create schema tb
+create sequence ta.x; create view tb.x as select 1 as a
+create function shown(t text, i int) returns boolean stable language plpgsql as $f$ begin return pg_relation_filenode(t) is null; end $f$
+begin; set local enable_sort = off; set local search_path = ta, public; declare c no scroll cursor for select id, shown('x', id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local search_path = tb, public
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown::text = 'true', coalesce(r.shown::text, 'null'); exception when feature_not_supported then null; end $$
+commit
+
+-- case: collation-for-printed
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create schema ta; create schema tb
+create collation ta.bytes (locale = 'C')
+create function shown(i int) returns text stable language plpgsql as $f$ begin return pg_collation_for(i::text collate ta.bytes); end $f$
+begin; set local enable_sort = off; set local search_path = ta, public; declare c no scroll cursor for select id, shown(id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local search_path = tb, public
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown::text = 'ta.bytes', coalesce(r.shown::text, 'null'); exception when feature_not_supported then null; end $$
+commit
+
+-- case: own-path-with-schema-that-the-role-may-not-use
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create role rv4_us; grant rv4_us to current_user; grant select on o to rv4_us; grant insert on log to rv4_us
+create schema hidden
+create function hidden.label() returns text stable language plpgsql as $f$ begin return 'hidden'; end $f$
+create function public.label() returns text stable language plpgsql as $f$ begin return 'public'; end $f$
+create function shown(i int) returns text stable set search_path = hidden, public language plpgsql as $f$ begin return label(); end $f$
+begin; set local enable_sort = off; declare c no scroll cursor for select id, shown(id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local role rv4_us
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown::text = 'public', coalesce(r.shown::text, 'null'); exception when feature_not_supported then null; end $$
+commit

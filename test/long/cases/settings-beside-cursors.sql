@@ -323,3 +323,48 @@ insert into log values (1)
 set local search_path = tb, public
 do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert false, 'checked with the former path'; exception when feature_not_supported or check_violation then null; end $$
 commit
+
+-- case: prefix-with-unknown-setting-set-to-empty
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function shown(k text, i int) returns text stable language plpgsql as $f$ begin return coalesce(current_setting('rvempty.' || k, true), 'unset'); end $f$
+begin; set local enable_sort = off; declare c no scroll cursor for select id, shown('v', id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local rvempty.v = ''
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown::text = '', coalesce(r.shown::text, 'null'); exception when feature_not_supported then null; end $$
+commit
+
+-- case: prefix-with-unknown-setting-left-empty-by-a-function
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function shown(k text, i int) returns text stable language plpgsql as $f$ begin return coalesce(current_setting('rvleft.' || k, true), 'unset'); end $f$
+create function as_admin() returns void language plpgsql as $f$ begin perform set_config('rvleft.v', 'admin', true); perform set_config('rvleft.v', '', true); end $f$
+begin; set local enable_sort = off; declare c no scroll cursor for select id, shown('v', id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+select as_admin()
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown::text = '', coalesce(r.shown::text, 'null'); exception when feature_not_supported then null; end $$
+commit
+
+-- case: prefix-of-kluster
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function shown(k text, i int) returns text stable language plpgsql as $f$ begin return current_setting('kluster.' || k); end $f$
+begin; set local enable_sort = off; set local kluster.consistent_reads = off; declare c no scroll cursor for select id, shown('consistent_reads', id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local kluster.consistent_reads = on
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown::text = 'on', coalesce(r.shown::text, 'null'); exception when feature_not_supported then null; end $$
+commit
+
+-- case: named-setting-that-was-unknown-and-is-empty
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+begin; set local enable_sort = off; declare c no scroll cursor for select id, current_setting('named.tenant', true) || id as shown from o order by id; fetch 1 from c
+insert into log values (1)
+savepoint s; set local named.tenant = 'a'; rollback to s
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown = '2', coalesce(r.shown, 'null'); exception when feature_not_supported then null; end $$
+commit
+
+-- case: computed-setting-that-was-unknown-and-is-empty
+create table o (id int primary key); create table log (id int primary key); insert into o values (1), (2), (3); analyze o
+create function shown(k text, i int) returns text stable language plpgsql as $f$ begin return current_setting(k, true) || i; end $f$
+begin; set local enable_sort = off; declare c no scroll cursor for select id, shown('computed.tenant', id) as shown from o order by id; fetch 1 from c
+insert into log values (1)
+set local computed.tenant = ''
+do $$ declare c refcursor := 'c'; r record; begin fetch c into r; assert r.shown = '2', coalesce(r.shown, 'null'); exception when feature_not_supported then null; end $$
+commit

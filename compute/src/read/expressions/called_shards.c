@@ -10,8 +10,8 @@
 
 #include "base/catalog_cache.h"
 #include "read/expressions/called_shards.h"
+#include "read/expressions/function_search.h"
 #include "read/expressions/named_objects.h"
-#include "read/expressions/reliance.h"
 #include "remote/transactions/isolation.h"
 #include "table/mirrors.h"
 #include "table/options.h"

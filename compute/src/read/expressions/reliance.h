@@ -11,17 +11,17 @@
 
 #include "nodes/pg_list.h"
 
-#include "read/expressions/setting_digests.h"
-
 typedef struct KlusterReliance
 {
 	bool on_user;
-	bool on_schema_of_user; /* a function has "$user" in its own search path */
-	List *restricted;		/* on the right to call these functions */
-	bool on_formats;		/* the settings that built-in code reads; the time zone only if times can occur */
-	KlusterSettingScope scope; /* of further settings, because a name or a query is computed */
+	List *own_paths;	  /* of functions: on the schemas that these find for the user */
+	List *restricted;	  /* on the right to call these functions */
+	bool on_formats;	  /* the settings that built-in code reads; the time zone only if times can occur */
+	bool on_any_setting;  /* because a name or a query is computed */
+	bool on_new_settings; /* because a name is computed: also on whether one is unknown or empty */
 	bool on_schemas; /* because a name is computed or looked up: on all that the reader's search path finds */
 	List *settings;	 /* further names */
+	List *prefixes;	 /* of further names, whose ends are computed */
 	uint64 digest;	 /* of their values when it was found */
 
 	List *words;		 /* String nodes, from the bodies of functions */
@@ -36,9 +36,6 @@ typedef struct KlusterReliance
 
 /* In the current memory context. */
 extern KlusterReliance kluster_reliance_of(List *expressions);
-
-/* The same without the digests, for a caller that only asks what the functions can do. */
-extern KlusterReliance kluster_search_functions(List *expressions);
 
 extern bool kluster_relies(const KlusterReliance *reliance);
 

@@ -6,7 +6,10 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_namespace.h"
 #include "common/hashfn.h"
+#include "miscadmin.h"
+#include "utils/builtins.h"
 #include "utils/guc_tables.h"
+#include "utils/varlena.h"
 
 #include "base/compat.h"
 #include "read/expressions/setting_digests.h"
@@ -31,31 +34,28 @@ with_text(uint64 digest, const char *text)
 	return hash_bytes_extended((const unsigned char *) text, (int) strlen(text), digest);
 }
 
-/* A setting of the application is unknown at first, and empty once its change has ended. */
 uint64
 kluster_with_setting(uint64 digest, const char *name)
 {
-	const char *value = or_empty(GetConfigOption(name, true, false));
+	const char *value = GetConfigOption(name, true, false);
 
-	return *value == '\0' ? digest : with_text(with_text(digest, name), value);
+	return value == NULL ? digest : with_text(with_text(digest, name), value);
 }
 
 static bool
 begins_with(const char *name, const char *prefix)
 {
-	return strncmp(name, prefix, strlen(prefix)) == 0;
+	return pg_strncasecmp(name, prefix, strlen(prefix)) == 0;
 }
 
 /* Those with a unit are timeouts and sizes. */
 static bool
-may_change_results(const struct config_generic *parameter, KlusterSettingScope scope)
+may_change_results(const struct config_generic *parameter)
 {
 	bool is_in_group = strcmp(parameter->name, "transform_null_equals") == 0;
 
 	if (strchr(parameter->name, '.') != NULL)
 		return !begins_with(parameter->name, "kluster.") && (parameter->flags & GUC_UNIT) == 0;
-	if (scope != KLUSTER_ALL_SETTINGS)
-		return false;
 	for (size_t i = 0; i < lengthof(groups_for_results); i++)
 		is_in_group |= parameter->group == groups_for_results[i];
 	for (size_t i = 0; is_in_group && i < lengthof(exempt_prefixes); i++)
@@ -87,18 +87,67 @@ differs_from_default(const struct config_generic *parameter)
 	}
 }
 
+/* The digests are added up, because the order of the settings can change. */
+static uint64
+digest_of_one(const struct config_generic *parameter)
+{
+	return kluster_with_setting(0, parameter->name);
+}
+
 uint64
-kluster_digest_of_changed_settings(KlusterSettingScope scope)
+kluster_digest_of_settings(const char *prefix)
 {
 	int count = 0;
 	struct config_generic **parameters = kluster_all_parameters(&count);
 	uint64 digest = 0;
 
-	/* A sum, because their order can change. */
 	for (int i = 0; i < count; i++)
-		if (may_change_results(parameters[i], scope) && differs_from_default(parameters[i]))
-			digest += kluster_with_setting(with_text(0, parameters[i]->name), parameters[i]->name);
+		if (begins_with(parameters[i]->name, prefix))
+			digest += digest_of_one(parameters[i]);
 	kluster_free_parameters(parameters);
+	return digest;
+}
+
+uint64
+kluster_digest_of_changed_settings(bool with_empty)
+{
+	int count = 0;
+	struct config_generic **parameters = kluster_all_parameters(&count);
+	uint64 digest = 0;
+
+	for (int i = 0; i < count; i++)
+		if (may_change_results(parameters[i]) &&
+			(differs_from_default(parameters[i]) ||
+			 (with_empty && (parameters[i]->flags & GUC_CUSTOM_PLACEHOLDER) != 0)))
+			digest += digest_of_one(parameters[i]);
+	kluster_free_parameters(parameters);
+	return digest;
+}
+
+static bool
+may_use(Oid schema)
+{
+	return OidIsValid(schema) &&
+		   DatumGetBool(DirectFunctionCall2(has_schema_privilege_id, ObjectIdGetDatum(schema),
+											CStringGetTextDatum("USAGE")));
+}
+
+uint64
+kluster_with_usable_schemas(uint64 digest, const char *path)
+{
+	List *names = NIL;
+	ListCell *cell;
+
+	/* PostgreSQL has checked the list when the function was defined. */
+	(void) SplitIdentifierString(pstrdup(path), ',', &names);
+	foreach(cell, names)
+	{
+		bool is_own = strcmp(lfirst(cell), "$user") == 0;
+		Oid schema = get_namespace_oid(is_own ? GetUserNameFromId(GetUserId(), false) : lfirst(cell), true);
+
+		if (may_use(schema))
+			digest = hash_bytes_uint32_extended(schema, digest);
+	}
 	return digest;
 }
 
