@@ -14,7 +14,7 @@ MARIADB_CONFIG ?= mariadb_config
 CONTROL_VERSION = $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" kluster.control)
 
 PG_CPPFLAGS = -Isrc -include base/c_library.h -DKLUSTER_VERSION='"$(CONTROL_VERSION)"' $(shell $(MARIADB_CONFIG) --cflags)
-PG_CFLAGS = -std=gnu11 -Wall -Wextra -Werror -Wno-unused-parameter -Wno-sign-compare -Wno-missing-field-initializers
+PG_CFLAGS = -Wall -Wextra -Werror -Wno-unused-parameter -Wno-sign-compare -Wno-missing-field-initializers
 # Calls between our own files need no table of the dynamic linker.
 SHLIB_LINK = -Wl,-Bsymbolic-functions $(shell $(MARIADB_CONFIG) --libs) -lcrypto
 
@@ -31,6 +31,10 @@ override with_llvm = no
 
 PGXS := $(shell $(PG_CONFIG) --pgxs)
 include $(PGXS)
+
+# C23. Setup also builds with the gcc 12 of Debian 12, which has only a part of it, under the name of the draft.
+C_STANDARD := $(shell $(CC) -std=gnu23 -E -x c /dev/null >/dev/null 2>&1 && echo gnu23 || echo gnu2x)
+override CFLAGS += -std=$(C_STANDARD)
 
 # Every object is rebuilt when any header or the version changes: there are few of them.
 $(OBJS): $(wildcard src/*.h src/*/*.h src/*/*/*.h) kluster.control

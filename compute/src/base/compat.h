@@ -27,6 +27,7 @@
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
 #include "optimizer/appendinfo.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
@@ -72,6 +73,25 @@
 
 #if PG_VERSION_NUM < 180000
 #define pg_noreturn pg_attribute_noreturn()
+#endif
+
+/* PostgreSQL 15 declares callbacks with an empty list of parameters. In C23 this means that they have none. */
+#if PG_VERSION_NUM < 160000
+#define KLUSTER_CALLBACK(result, function) ((result(*)())(void (*)(void))(function))
+#define expression_tree_walker(node, walker, context) \
+	expression_tree_walker(node, KLUSTER_CALLBACK(bool, walker), context)
+#define raw_expression_tree_walker(node, walker, context) \
+	raw_expression_tree_walker(node, KLUSTER_CALLBACK(bool, walker), context)
+#define planstate_tree_walker(state, walker, context) \
+	planstate_tree_walker(state, KLUSTER_CALLBACK(bool, walker), context)
+#define query_tree_walker(query, walker, context, flags) \
+	query_tree_walker(query, KLUSTER_CALLBACK(bool, walker), context, flags)
+#define expression_tree_mutator(node, mutator, context) \
+	expression_tree_mutator(node, KLUSTER_CALLBACK(Node *, mutator), context)
+#define query_tree_mutator(query, mutator, context, flags) \
+	query_tree_mutator(query, KLUSTER_CALLBACK(Node *, mutator), context, flags)
+#else
+#define KLUSTER_CALLBACK(result, function) (function)
 #endif
 
 #if PG_VERSION_NUM < 160000

@@ -14,6 +14,7 @@
 #include "utils/syscache.h"
 
 #include "base/assertion.h"
+#include "base/compat.h"
 #include "read/calls.h"
 
 static KlusterCalls counted = {0};

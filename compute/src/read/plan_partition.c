@@ -12,6 +12,7 @@
 #include "utils/partcache.h"
 #include "utils/rel.h"
 
+#include "base/compat.h"
 #include "base/index_parts.h"
 #include "read/relation.h"
 

@@ -37,6 +37,7 @@
 #include "utils/plancache.h"
 #include "utils/rls.h"
 
+#include "base/compat.h"
 #include "base/sibling_column.h"
 #include "table/dump.h"
 #include "table/keys/overflow.h"

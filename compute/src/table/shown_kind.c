@@ -40,6 +40,7 @@
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
+#include "base/compat.h"
 #include "base/sibling_column.h"
 #include "table/dump.h"
 #include "table/foreign_key.h"

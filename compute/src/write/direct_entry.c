@@ -10,6 +10,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/compat.h"
 #include "base/quote.h"
 #include "index/virtual_key.h"
 #include "table/keys/overflow.h"

@@ -23,6 +23,7 @@
 #include "utils/rel.h"
 
 #include "base/assertion.h"
+#include "base/compat.h"
 #include "read/expressions/function_search.h"
 #include "read/expressions/named_objects.h"
 #include "read/joins/effects.h"

@@ -24,6 +24,7 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "base/compat.h"
 #include "definitions/alter/ddl_domain.h"
 #include "definitions/log/ddl_applied.h"
 #include "definitions/tables/ddl_rows.h"

@@ -22,6 +22,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/compat.h"
 #include "base/relation_facts.h"
 #include "definitions/distribution/hash_key.h"
 #include "definitions/distribution/obstacles.h"

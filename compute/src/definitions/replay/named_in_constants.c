@@ -22,6 +22,7 @@
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
+#include "base/compat.h"
 #include "base/stored_expressions.h"
 #include "definitions/replay/named_in_constants.h"
 

@@ -25,6 +25,7 @@
 #include "parser/parse_func.h"
 #include "utils/fmgroids.h"
 
+#include "base/compat.h"
 #include "definitions/sequences/sequence.h"
 #include "definitions/sequences/sequence_support.h"
 #include "table/dump.h"

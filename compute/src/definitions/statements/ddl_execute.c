@@ -13,6 +13,7 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
+#include "base/compat.h"
 #include "definitions/statements/ddl_execute.h"
 
 /* Computed once, also if the argument is volatile. */

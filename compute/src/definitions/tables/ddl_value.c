@@ -12,6 +12,7 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "base/compat.h"
 #include "definitions/tables/ddl_value.h"
 #include "table/keys/overflow.h"
 #include "table/part.h"

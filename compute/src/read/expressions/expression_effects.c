@@ -14,6 +14,7 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "base/compat.h"
 #include "read/expressions/expression_effects.h"
 
 /* These are frequent in conditions, and accept all values although they are not leakproof. */

@@ -7,6 +7,7 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 
+#include "base/compat.h"
 #include "read/expressions/precision.h"
 #include "table/layout/column_layout.h"
 #include "types/value.h"

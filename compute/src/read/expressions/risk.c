@@ -13,6 +13,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/compat.h"
 #include "read/expressions/expression_effects.h"
 #include "read/expressions/risk.h"
 #include "read/shippable.h"

@@ -15,6 +15,7 @@
 #include "utils/array.h"
 #include "utils/lsyscache.h"
 
+#include "base/compat.h"
 #include "base/quote.h"
 #include "index/codec/codec.h"
 #include "read/indexes/index_only.h"

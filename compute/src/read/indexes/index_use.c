@@ -15,6 +15,7 @@
 #include "utils/lsyscache.h"
 #include "utils/selfuncs.h"
 
+#include "base/compat.h"
 #include "read/expressions/risk.h"
 #include "read/indexes/bound.h"
 #include "read/indexes/index_use.h"
@@ -281,7 +282,7 @@ make_paths(PlannerInfo *root, RelOptInfo *rel, List *indexes, bool for_bitmaps)
 	{
 		IndexOptInfo *info = lfirst(cell);
 
-		info->amcostestimate = estimate_path;
+		info->amcostestimate = KLUSTER_CALLBACK(void, estimate_path);
 		info->amhasgettuple = !for_bitmaps;
 		info->amhasgetbitmap = for_bitmaps;
 	}

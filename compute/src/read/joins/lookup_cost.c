@@ -10,6 +10,7 @@
 #include "optimizer/restrictinfo.h"
 #include "parser/parsetree.h"
 
+#include "base/compat.h"
 #include "read/calls.h"
 #include "read/indexes/route.h"
 #include "read/joins/effects.h"

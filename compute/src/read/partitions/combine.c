@@ -22,6 +22,7 @@
 #include "optimizer/tlist.h"
 #include "utils/syscache.h"
 
+#include "base/compat.h"
 #include "read/partitions/combine.h"
 #include "read/partitions/spread.h"
 #include "read/shippable.h"

@@ -19,6 +19,7 @@
 #include "utils/rel.h"
 
 #include "base/caught.h"
+#include "base/compat.h"
 #include "read/joins/effects.h"
 #include "read/routing/key_values.h"
 

@@ -18,6 +18,7 @@
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 
+#include "base/compat.h"
 #include "table/shown/list_wish.h"
 #include "table/shown/shown_sum.h"
 

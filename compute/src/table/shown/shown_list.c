@@ -25,6 +25,7 @@
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
+#include "base/compat.h"
 #include "table/dump.h"
 #include "table/part.h"
 #include "table/shown/shown_list.h"
