@@ -108,7 +108,7 @@ async function measure(
 
 /** In ms. */
 async function copyAtShard(shard: URL): Promise<number> {
-  const mysql = await createConnection(loginAt(shard));
+  const mysql = await createConnection({ ...loginAt(shard), allowPublicKeyRetrieval: true });
   const begun = performance.now();
   await mysql.query('ALTER TABLE `postgres_$$_public`.item FORCE, ALGORITHM = COPY');
   const time = performance.now() - begun;

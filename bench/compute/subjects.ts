@@ -38,7 +38,7 @@ async function connectToMysql(
   { hostaddr: host, port }: MetadataServer,
   account: { user: string; password: string },
 ) {
-  const mysql = await createConnection({ host, port, ...account });
+  const mysql = await createConnection({ host, port, ...account, allowPublicKeyRetrieval: true });
   await mysql.query(`CREATE DATABASE ${remoteDatabase}`);
   await mysql.query(`USE ${remoteDatabase}`);
   await mysql.query(`CREATE TABLE bench ${bulkTable}`);

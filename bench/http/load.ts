@@ -38,7 +38,7 @@ class Connection {
       this.socket.on('connect', () => this.send());
       this.socket.on('error', reject);
       this.socket.on('close', () => resolve());
-      this.socket.on('data', (chunk) => {
+      this.socket.on('data', (chunk: Buffer) => {
         this.received = this.received.length === 0 ? chunk : Buffer.concat([this.received, chunk]);
         this.takeReply();
       });
@@ -97,7 +97,7 @@ process.on('message', (order: LoadOrder) => {
     (error: unknown) => {
       console.error(error);
       process.exitCode = 1;
-      process.disconnect();
+      process.disconnect?.();
     },
   );
 });

@@ -51,7 +51,7 @@ export class SimulatedMysql {
       return;
     }
     socket.write(packets(0, [greeting(1)]));
-    socket.once('data', (chunk) => {
+    socket.once('data', (chunk: Buffer) => {
       // The client requests TLS, and may have started the handshake already.
       socket.pause();
       const length = headerBytes + chunk.readUIntLE(0, 3);

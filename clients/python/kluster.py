@@ -1,4 +1,4 @@
-"""Client of the Kluster API for scripts: one file, Python 3.9 or newer, no other packages.
+"""Client of the Kluster API for scripts: one file, Python 3.14 or newer, no other packages.
 
 Copy this file beside your script. Run a job, and wait for its end:
 
@@ -26,21 +26,19 @@ docs/reference/api.md of Kluster lists all job types with their parameters. The 
 describes the replies.
 """
 
-from __future__ import annotations
-
 import http.client
 import json
 import os
-import socket
 import ssl
 import time
 import uuid
-from typing import Any, Dict, List, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any
 from urllib.parse import quote, urlencode, urlsplit
 
 __all__ = ["Client", "JobFailed", "KlusterError"]
 
-Json = Dict[str, Any]
+Json = dict[str, Any]
 
 _DEFAULT_URL = "http://127.0.0.1:35001"
 # Another manager takes over within this time, in seconds.
@@ -62,7 +60,7 @@ class KlusterError(Exception):
         #: What to do.
         self.hint: str = problem.get("hint", "")
         #: Wrong parameters; each has `field`, `value`, `rule` and `code`.
-        self.violations: List[Json] = problem.get("violations", [])
+        self.violations: list[Json] = problem.get("violations", [])
 
 
 class JobFailed(KlusterError):
@@ -79,10 +77,10 @@ class Client:
 
     def __init__(
         self,
-        url: Optional[str] = None,
+        url: str | None = None,
         *,
-        token: Optional[str] = None,
-        ca: Optional[str] = None,
+        token: str | None = None,
+        ca: str | None = None,
         deadline: float = 30.0,
     ) -> None:
         """
@@ -99,10 +97,10 @@ class Client:
         self._token = token or os.environ.get("KLUSTER_TOKEN")
         self._deadline = deadline
         self._tls = ssl.create_default_context(cafile=ca or os.environ.get("KLUSTER_CA") or None)
-        # On by default since Python 3.13. It refuses authorities that lack optional fields.
+        # It is on by default, and refuses authorities that lack optional fields.
         self._tls.verify_flags &= ~ssl.VERIFY_X509_STRICT
 
-    def run(self, job_type: str, *, wait: Optional[float] = None, **paras: Any) -> Json:
+    def run(self, job_type: str, *, wait: float | None = None, **paras: Any) -> Json:
         """
         Runs a job, and returns it when it is done. Types that are answered at once return their answer.
         Both have the result in `attachment`.
@@ -113,7 +111,7 @@ class Client:
         reply = self.submit(job_type, paras)
         return self.wait(reply["job_id"], wait) if "job_id" in reply else reply
 
-    def submit(self, job_type: str, paras: Optional[Mapping[str, Any]] = None, *, key: Optional[str] = None) -> Json:
+    def submit(self, job_type: str, paras: Mapping[str, Any] | None = None, *, key: str | None = None) -> Json:
         """
         Starts a job and returns it at once, with its `job_id`.
 
@@ -126,7 +124,7 @@ class Client:
         """Shows what a job would do, and changes nothing."""
         return self._call("POST", "/jobs?preview=true", {"job_type": job_type, "paras": paras})
 
-    def wait(self, job_id: int, timeout: Optional[float] = None) -> Json:
+    def wait(self, job_id: int, timeout: float | None = None) -> Json:
         """Returns the job when it is done. Raises JobFailed, or TimeoutError after `timeout` seconds."""
         end = None if timeout is None else time.monotonic() + timeout
         pause = _FIRST_PAUSE
@@ -152,7 +150,7 @@ class Client:
         """A job with its steps."""
         return self._call("GET", f"/jobs/{int(job_id)}")
 
-    def jobs(self, **filters: Any) -> List[Json]:
+    def jobs(self, **filters: Any) -> list[Json]:
         """The newest jobs. Filters: limit, before, status, job_type, cluster."""
         return self._call("GET", f"/jobs?{urlencode(filters)}")["jobs"]
 
@@ -160,7 +158,7 @@ class Client:
         """Cancels a job. Its steps are undone."""
         return self._call("POST", f"/jobs/{int(job_id)}/cancel")
 
-    def clusters(self) -> List[Json]:
+    def clusters(self) -> list[Json]:
         """All clusters with their shards and nodes."""
         return self._call("GET", "/clusters")["clusters"]
 
@@ -188,7 +186,7 @@ class Client:
         """Ends a session, and rolls its transaction back. The id is from sessions()."""
         return self._call("POST", _path("clusters", cluster, "sessions", session_id, "end"))
 
-    def machines(self) -> List[Json]:
+    def machines(self) -> list[Json]:
         """All machines, and whether they answer."""
         return self._call("GET", "/machines")["machines"]
 
@@ -196,7 +194,7 @@ class Client:
         """Managers, metadata servers, machines and clusters."""
         return self._call("GET", "/status")
 
-    def _call(self, method: str, path: str, body: Optional[Json] = None, key: Optional[str] = None) -> Json:
+    def _call(self, method: str, path: str, body: Json | None = None, key: str | None = None) -> Json:
         """Asks the next manager if one does not answer. The key makes sure that no job runs twice."""
         headers = {"accept": "application/json", "idempotency-key": key or str(uuid.uuid4())}
         if self._token:
@@ -205,7 +203,7 @@ class Client:
         if content is not None:
             headers["content-type"] = "application/json"
         end = time.monotonic() + self._deadline
-        failures: List[KlusterError] = []
+        failures: list[KlusterError] = []
         for url in list(self._urls):
             left = max(end - time.monotonic(), 0.001)
             # A manager that hangs must leave time for the others.
@@ -261,7 +259,7 @@ def _path(*parts: Any) -> str:
 def _left(end: float) -> float:
     left = end - time.monotonic()
     if left <= 0:
-        raise socket.timeout("timed out")
+        raise TimeoutError("timed out")
     return left
 
 

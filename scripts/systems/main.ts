@@ -22,8 +22,8 @@ const [firstDay, later] = ['first-day.sh', 'later.sh'] as const;
 const deadlineMs = 60 * 60_000;
 /** `ip` starts the loopback device for the test. */
 const systemPackages = 'ca-certificates,iproute2';
-/** Debian 12 has Node.js 18, so users install a newer one there. The test copies the one of this machine. */
-const withoutUsableNode = new Set(['bookworm']);
+/** What Node.js needs beyond a minimal system. */
+const nodeLibraries = 'libatomic1';
 /** Files that this machine needs to reach its mirrors and registries. */
 const networkFiles = ['/etc/resolv.conf', '/etc/hosts', '/etc/ssl/certs/ca-certificates.crt'];
 /** The Debian packages need the updates that this machine has, and debootstrap adds no source of updates. */
@@ -48,7 +48,7 @@ const say = (line: string): void => void process.stdout.write(`systems: ${line}\
 async function makeRoot(root: string, suite: string, { script, present, newer }: Packages): Promise<void> {
   const mirror = await mirrorOfThisMachine();
   // The README requires Node.js and npm for the npm package.
-  const included = script === 'npm.sh' ? `${systemPackages},nodejs` : systemPackages;
+  const included = script === 'npm.sh' ? `${systemPackages},${nodeLibraries}` : systemPackages;
   await runOrFail(
     ['debootstrap', '--variant=minbase', `--include=${included}`, suite, root, mirror],
     'Run `apt-get install debootstrap`.',
@@ -60,18 +60,18 @@ async function makeRoot(root: string, suite: string, { script, present, newer }:
   await writeFile(join(root, 'etc/apt/apt.conf.d/90machine'), `${acquire.join('\n')}\n`);
   const copied = [...networkFiles, ...(script === 'deb.sh' ? packageSources.filter(existsSync) : [])];
   for (const file of copied) await cp(file, join(root, file), { dereference: true, recursive: true });
-  if (script === 'npm.sh') await copyNode(root, withoutUsableNode.has(suite));
+  if (script === 'npm.sh') await copyNode(root);
   for (const file of [...present, newer]) await cp(file, join(root, 'root', basename(file)));
 }
 
-/** npm is copied, because Debian's npm consists of hundreds of packages. */
-async function copyNode(root: string, withProgram: boolean): Promise<void> {
+/** Debian's Node.js is too old, so users install a newer one. The test copies the one of this machine, with its npm. */
+async function copyNode(root: string): Promise<void> {
   const npm = dirname(dirname(await realpath(join(dirname(process.execPath), 'npm'))));
   const target = join(root, 'usr/local/lib/node_modules/npm');
   await mkdir(dirname(target), { recursive: true });
   await cp(npm, target, { recursive: true });
   await symlink('../lib/node_modules/npm/bin/npm-cli.js', join(root, 'usr/local/bin/npm'));
-  if (withProgram) await cp(process.execPath, join(root, 'usr/local/bin/node'));
+  await cp(process.execPath, join(root, 'usr/local/bin/node'));
 }
 
 /** The first script uses the network of this machine, the second one only the loopback device. */

@@ -2,6 +2,7 @@ import { pino } from 'pino';
 import { packageVersion } from '../base/system/package-version.ts';
 import type { AgentOptions, RunningAgent } from '../control/cli/context.ts';
 import type { RunningServer } from '../control/cli/serve.ts';
+import { surviveLeakedFiles } from '../control/cli/leaked-files.ts';
 import { keepHeapSmall } from '../control/cli/small-heap.ts';
 
 /**
@@ -9,6 +10,7 @@ import { keepHeapSmall } from '../control/cli/small-heap.ts';
  */
 export async function startManagerServer(options: { readonly home: string }): Promise<RunningServer> {
   keepHeapSmall();
+  surviveLeakedFiles();
   const { startManager } = await import('./manager.ts');
   return startManager(options);
 }
@@ -16,6 +18,7 @@ export async function startManagerServer(options: { readonly home: string }): Pr
 /** Logs to stdout, one JSON object per line. */
 export async function startAgentServer(options: AgentOptions): Promise<RunningAgent> {
   keepHeapSmall();
+  surviveLeakedFiles();
   const { startAgent } = await import('./agent.ts');
   return startAgent({ ...options, version: packageVersion(), logger: pino({ name: 'agent' }) });
 }

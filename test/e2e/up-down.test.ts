@@ -67,7 +67,12 @@ async function connectXpanel(directory: string): Promise<void> {
   await succeeds(directory, 'add-comps', '--cluster-id', 'quickstart', '--comps', '1', '--watch');
   const { metadata, clusters } = await status(directory);
   const pgx = { user: 'pgx', password: 'pgx_pwd', database: 'kunlun_metadata_db' };
-  const session = await createConnection({ host: hostaddr, port: metadata.nodes[0]?.port ?? 0, ...pgx });
+  const session = await createConnection({
+    host: hostaddr,
+    port: metadata.nodes[0]?.port ?? 0,
+    ...pgx,
+    allowPublicKeyRetrieval: true,
+  });
   try {
     await session.query("update cluster_alarm_info set status = 'handled'");
     await session.query("insert into cluster_alarm_user set id = 'machine_offline', push_type = 'system'");

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { StorageNodeJson } from '../../src/base/core/api/rest-types.ts';
 import { TestInstallation } from '../support/installation.ts';
 import { scratchDirectory } from '../support/scratch.ts';
@@ -44,14 +44,10 @@ async function makeErrant(node: StorageNodeJson): Promise<void> {
 
 /** Repeats until a write is acknowledged, and returns its number. */
 async function writeAgain(): Promise<number> {
-  let number: number | null = null;
-  await expect
-    .poll(async () => {
-      number = await cluster.write();
-      return number !== null;
-    }, patient)
-    .toBe(true);
-  if (number === null) throw new Error('nothing was written');
+  const { number } = await vi.waitUntil(async () => {
+    const written = await cluster.write();
+    return written !== null && { number: written };
+  }, patient);
   return number;
 }
 

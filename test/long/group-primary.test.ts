@@ -182,7 +182,7 @@ describe('a group that elects another primary', () => {
   /** A reader on a secondary, which would keep all writers out if this member were elected. */
   async function lockInfo({ hostaddr: host, port }: StorageNodeJson): Promise<void> {
     const { user, password } = await installation.account(clusterScope(clusterId(1)), 'management');
-    const locker = await createConnection({ host, port, user, password });
+    const locker = await createConnection({ host, port, user, password, allowPublicKeyRetrieval: true });
     locker.on('error', () => undefined);
     lockers.push(locker);
     onTestFinished(() => locker.destroy());

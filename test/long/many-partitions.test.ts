@@ -16,7 +16,9 @@ test('a statement for one of 256 partitions is planned once for it, and locks no
     `FOR VALUES WITH (MODULUS ${String(partitions)}, REMAINDER ${String(remainder)})`;
   await session.query('INSERT INTO item SELECT id, id FROM unnest($1::int[]) AS id', [keys]);
   let plans = 0;
-  session.on('notice', () => void plans++);
+  session.on('notice', () => {
+    plans += 1;
+  });
   const run = async (text: string, id: number) =>
     (await session.query<{ n: number }>({ name: text.slice(0, 6), text, values: [id] })).rows;
   const read = (id: number) => run('SELECT n FROM item WHERE id = $1 AND planned()', id);

@@ -45,7 +45,13 @@ describe.skipIf(impossible !== null)('a primary that runs but does not work', ()
    */
   async function begun(node: SqlAddress): Promise<mysql.Connection | null> {
     const { user, password } = cluster.applications[0] ?? node;
-    const session = await mysql.createConnection({ host: node.hostaddr, port: node.port, user, password });
+    const session = await mysql.createConnection({
+      host: node.hostaddr,
+      port: node.port,
+      user,
+      password,
+      allowPublicKeyRetrieval: true,
+    });
     session.on('error', () => undefined);
     try {
       await session.query("XA START 'begun'");

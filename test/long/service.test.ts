@@ -1,4 +1,4 @@
-import { mkdir, readdir, symlink } from 'node:fs/promises';
+import { mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { StatusJson } from '../../src/base/core/api/rest-types.ts';
@@ -70,6 +70,19 @@ describe.skipIf(!(await canBoot()))('kluster service', () => {
     await expect
       .poll(databases, patient)
       .toEqual([expect.any(Number), expect.any(Number), expect.any(Number)]);
+  });
+
+  test('upgrade gives the services a Node.js that can run the new version', async () => {
+    const before = await databases();
+    const files = services.map((name) => join(units, `${name}.service`));
+    for (const file of files)
+      await writeFile(file, (await readFile(file, 'utf8')).replace(process.execPath, '/usr/bin/false'));
+    await machine.run('systemctl', 'daemon-reload');
+    await kluster('upgrade');
+    await machine.run('systemctl', 'restart', ...services);
+    await expect.poll(databases, patient).toEqual(before);
+    for (const file of files)
+      expect(await readFile(file, 'utf8')).toContain(`ExecStart="${process.execPath}"`);
   });
 
   test('remove leaves the database servers alone, and purge leaves no services', async () => {

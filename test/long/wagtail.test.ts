@@ -13,7 +13,7 @@ import { ownDirectory } from '../support/scratch.ts';
  * Wagtail is an application of Django with a long history of migrations, written for PostgreSQL. It must start
  * with nothing changed but the address of the database. The first run needs Python 3 and PyPI.
  */
-const python = new PythonTools('wagtail-8.1.1', ['wagtail==8.1.1', 'psycopg[binary]==3.3.10']);
+const python = new PythonTools('wagtail-8.1.1', ['wagtail==8.1.1', 'psycopg[binary]==3.3.11']);
 const deadlineMs = 900_000;
 const run = promisify(execFile);
 

@@ -86,7 +86,9 @@ test('another kind of shard is set up and fails over like the others, with its o
     status: 'active',
     isAbsentHolder: false,
   }));
-  onTestFinished(async () => void (await Promise.all(nodes.map((node) => client.remove(node.instanceId)))));
+  onTestFinished(async () => {
+    await Promise.all(nodes.map((node) => client.remove(node.instanceId)));
+  });
   await Promise.all(
     nodes.map(({ instanceId: id, port }) =>
       client.create(id, mysqlSpec({ hostaddr, port, directory }, { labels: { role: ownRole } })),

@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import type { Dirent } from 'node:fs';
 import { chown, lstat, mkdir, readFile, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import type * as Files from 'node:fs/promises';
 import { join } from 'node:path';
@@ -20,7 +21,7 @@ const listed = vi.hoisted(() => vi.fn<(names: readonly string[]) => Promise<void
 vi.mock('node:fs/promises', async (original) => {
   const real = await original<typeof Files>();
   const listing = async (path: string, options: { withFileTypes: true }) => {
-    const found = await real.readdir(path, options);
+    const found: readonly (string | Dirent)[] = await real.readdir(path, options);
     await listed(found.map((entry) => (typeof entry === 'string' ? entry : entry.name)));
     return found;
   };

@@ -1,5 +1,5 @@
 import { chmodSync, mkdirSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll } from 'vitest';
 import { cleanUpAfterFile } from './run/after-file.ts';
 import { currentTestRun, markerVariable } from './run/test-run.ts';

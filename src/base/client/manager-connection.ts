@@ -125,8 +125,8 @@ export class ManagerConnection {
             controller.enqueue(chunk);
           },
         }),
-        // The signal is also checked here, because fetch may lose it when the request is garbage-collected
-        // (Node 20).
+        // The signal is also checked here, because the fetch of older runtimes may lose it when the request is
+        // garbage-collected.
         { signal: silence.signal },
       );
       for await (const { event = 'message', data } of streamEventsOf(body)) {

@@ -3,9 +3,8 @@ import { whenAborted, sleep } from './timing.ts';
 import { onProgress, reportProgress } from './progress.ts';
 
 /**
- * A replacement for `AbortSignal.any`. In Node 20 a combined signal with a timeout can be garbage-collected
- * while a request still uses it, and then neither the deadline nor an abort arrives. Here the timer and the
- * parents' listeners keep the signal until it is released.
+ * A replacement for `AbortSignal.any` that passes progress on to the parents. The timer and the parents' listeners keep
+ * the signal from the garbage collector until it is released.
  */
 export interface LinkedSignal {
   readonly signal: AbortSignal;
@@ -59,7 +58,7 @@ export function isDeadlineError(error: unknown): boolean {
 
 /**
  * Runs work with a signal that is aborted after `milliseconds` or together with the parent. Work that ignores
- * its signal is abandoned: fetch, for example, can lose the signal while it reads a response (Node 20).
+ * its signal is abandoned.
  */
 export function withDeadline<T>(
   milliseconds: number,

@@ -38,7 +38,7 @@ export class MachineCertificate {
     const publicKey = createPublicKey(createPrivateKey(await this.#privateKey()));
     const certificate = await this.#same('server');
     return {
-      publicKey: publicKey.export({ type: 'spki', format: 'pem' }).toString(),
+      publicKey: publicKey.export({ type: 'spki', format: 'pem' }),
       certificate: certificate === null ? null : new X509Certificate(certificate).toString(),
       trusted: await this.#same('authority'),
     };

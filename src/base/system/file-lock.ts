@@ -1,4 +1,4 @@
-import { open, readFile, rename, rm } from 'node:fs/promises';
+import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { hasCode, unlessMissing } from '../core/errors/has-code.ts';
 import { sleep } from '../core/timing.ts';
 import { identityOf, isAlive, type ProcessIdentity } from './process-identity.ts';
@@ -29,9 +29,7 @@ async function readOwner(path: string): Promise<string | null> {
 async function tryLock(path: string): Promise<FileLock | ProcessIdentity | null> {
   const own = ownIdentity();
   try {
-    const file = await open(path, 'wx', 0o600);
-    await file.writeFile(`${String(own.pid)} ${String(own.startTime)}\n`);
-    await file.close();
+    await writeFile(path, `${String(own.pid)} ${String(own.startTime)}\n`, { flag: 'wx', mode: 0o600 });
     return { release: () => rm(path, { force: true }) };
   } catch (error) {
     if (!hasCode(error, 'EEXIST')) throw error;

@@ -27,14 +27,17 @@ async function openPlain(
 ): Promise<FileHandle> {
   // Without O_NONBLOCK, a pipe without a writer would block a thread of this process forever.
   const file = await open(entry, flags | O_NOFOLLOW | O_NONBLOCK);
-  try {
-    const [found, holder] = await Promise.all([file.stat(), directory.handle.stat()]);
-    if (found.isFile() && (found.nlink === 1 || found.uid === holder.uid)) return file;
-    throw new Error(`${entry} is not a file of its directory's owner`);
-  } catch (error) {
+  const [found, holder] = await closedIfFailing(file, Promise.all([file.stat(), directory.handle.stat()]));
+  if (found.isFile() && (found.nlink === 1 || found.uid === holder.uid)) return file;
+  await file.close();
+  throw new Error(`${entry} is not a file of its directory's owner`);
+}
+
+function closedIfFailing<Result>(file: FileHandle, work: Promise<Result>): Promise<Result> {
+  return work.catch(async (error: unknown) => {
     await file.close();
     throw error;
-  }
+  });
 }
 
 /** Opens a file for reading; null if it does not exist. The caller closes it. */
@@ -135,7 +138,7 @@ export async function openLog(path: string, user: Pick<EngineUser, 'uid' | 'gid'
 async function madeLog(entry: string, user: Pick<EngineUser, 'uid' | 'gid'>): Promise<FileHandle | null> {
   try {
     const log = await open(entry, O_WRONLY | O_APPEND | O_CREAT | O_EXCL, logMode);
-    await chownFile(log, user);
+    await closedIfFailing(log, chownFile(log, user));
     return log;
   } catch (error) {
     if (hasCode(error, 'EEXIST')) return null;
@@ -146,7 +149,7 @@ async function madeLog(entry: string, user: Pick<EngineUser, 'uid' | 'gid'>): Pr
 async function existingLog(entry: string, user: Pick<EngineUser, 'uid' | 'gid'>): Promise<FileHandle | null> {
   try {
     const log = await open(entry, O_WRONLY | O_APPEND | O_NOFOLLOW | O_NONBLOCK);
-    const found = await log.stat();
+    const found = await closedIfFailing(log, log.stat());
     if (found.isFile() && found.uid === user.uid) return log;
     await log.close();
   } catch (error) {

@@ -2,7 +2,7 @@ import { constants } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
 import { hasCode } from '../core/errors/has-code.ts';
 
-/** The types of Node.js 20 lack it. */
+/** Only the types of browsers have it. */
 declare const WebAssembly: { Memory: new (pages: { initial: number }) => { readonly buffer: ArrayBuffer } };
 
 const webAssemblyPage = 64 * 1024;

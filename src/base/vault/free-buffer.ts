@@ -1,16 +1,11 @@
-import { MessageChannel } from 'node:worker_threads';
-
-const { port1: closed } = new MessageChannel();
-closed.close();
-
 /**
  * Frees a large buffer now, and leaves it empty. Otherwise the buffers of a transfer pile up, and cause many full garbage
- * collections. Node.js 20 has no `ArrayBuffer.transfer`, but a closed port discards what is transferred to it.
+ * collections.
  *
  * The caller must own the whole memory, and nothing may still read or write it. A part of other memory is left as it is.
  */
 export function freeBuffer({ buffer, byteOffset }: Buffer): void {
   // Small buffers share the memory of a pool.
   const isOwn = byteOffset === 0 && buffer.byteLength > 2 * Buffer.poolSize;
-  if (isOwn && buffer instanceof ArrayBuffer) closed.postMessage(null, [buffer]);
+  if (isOwn && buffer instanceof ArrayBuffer) buffer.transfer(0);
 }

@@ -1,6 +1,5 @@
 import { underscoreAddress, type HostPort, type Shard } from '../../base/core/model.ts';
 import { shardId, type ShardId } from '../../base/core/ids.ts';
-import { groupBy } from '../../base/core/group-by.ts';
 import { failoverCauses, type FailoverCause, type FailoverJson } from '../../base/core/api/topology-json.ts';
 import { isJsonObject } from '../../base/core/json.ts';
 import { givenIds, numberOf, textOf, textOrNull, type Sql } from './database/sql.ts';
@@ -121,7 +120,7 @@ export class Failovers {
         at: `${textOf(row, 'timestamp').replace(' ', 'T')}Z`,
       }),
     );
-    return [...groupBy(rows, ({ task }) => task)].flatMap(([task, steps]) => {
+    return [...Map.groupBy(rows, ({ task }) => task)].flatMap(([task, steps]) => {
       const [first] = steps;
       if (first === undefined) return [];
       const { shard_id, shard_name, switch_type, from } = first;

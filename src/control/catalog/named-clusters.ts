@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/core/group-by.ts';
 import type { NamedCluster } from '../../base/core/parameters/names.ts';
 import type { Catalog } from './catalog.ts';
 import { numberOf, textOf, type Sql } from './database/sql.ts';
@@ -9,8 +8,8 @@ const selectDeleted = `SELECT cluster_id, cluster_name, nick_name FROM kluster_b
 
 /** The names of all clusters, shards and compute nodes, and of deleted clusters that have backups. */
 export async function namedClusters(catalog: Catalog, sql: Sql): Promise<readonly NamedCluster[]> {
-  const shards = groupBy(await catalog.shards.list(sql), ({ clusterId }) => clusterId);
-  const comps = groupBy(await catalog.computeNodes.list(sql), ({ clusterId }) => clusterId);
+  const shards = Map.groupBy(await catalog.shards.list(sql), ({ clusterId }) => clusterId);
+  const comps = Map.groupBy(await catalog.computeNodes.list(sql), ({ clusterId }) => clusterId);
   const existing = (await catalog.clusters.list(sql)).map(({ id, name, nickName }) => ({
     id,
     name,

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { LogWatch } from '../../base/system/bounded-log.ts';
 import { remark, type Terminal } from './terminal.ts';
 
@@ -14,18 +13,14 @@ const stopSignals = ['SIGTERM', 'SIGINT'] as const;
  * A second signal ends the process at once, in case closing hangs.
  */
 export async function serveUntilSignal(start: () => Promise<RunningServer>): Promise<void> {
-  const received = new AbortController();
-  const signalled = Promise.race(
-    stopSignals.map((name) => once(process, name, { signal: received.signal })),
-  ).catch((error: unknown) => {
-    if (!received.signal.aborted) throw error;
-  });
+  const { promise: signalled, resolve: stop } = Promise.withResolvers<NodeJS.Signals>();
+  for (const name of stopSignals) process.once(name, stop);
   try {
     const server = await start();
     await signalled;
     await server.close();
   } finally {
-    received.abort();
+    for (const name of stopSignals) process.off(name, stop);
   }
 }
 

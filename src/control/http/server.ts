@@ -154,6 +154,11 @@ function addAccessChecks<Services>(
 /** One parser for all JSON bodies of the REST interface, with the same limits and messages as Emit. */
 function addJsonParser(app: FastifyInstance): void {
   app.removeAllContentTypeParsers();
+  // Fastify refuses malformed parameters, such as the common `application/json; utf-8`. JSON needs none.
+  app.addHook('onRequest', async ({ raw: { headers } }) => {
+    if (/^application\/json\s*;/iu.test(headers['content-type'] ?? ''))
+      headers['content-type'] = 'application/json';
+  });
   app.addContentTypeParser('application/json', { parseAs: 'buffer' }, (request, body, done) => {
     const bytes = typeof body === 'string' ? Buffer.from(body) : body;
     request.rawBody = bytes;

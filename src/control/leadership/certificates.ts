@@ -123,7 +123,7 @@ export async function signCertificate(
 /** The public key of this manager, in PEM format. */
 export async function managerIdentity(directory: string): Promise<string> {
   const key = createPublicKey(await readFile(certificateFiles(directory).key));
-  return key.export({ type: 'spki', format: 'pem' }).toString();
+  return key.export({ type: 'spki', format: 'pem' });
 }
 
 async function fits(

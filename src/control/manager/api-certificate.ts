@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { createSecureContext, type SecureContext } from 'node:tls';
+import { domainToASCII } from 'node:url';
 import type { Logger } from 'pino';
 import { errorText, KlusterError } from '../../base/core/errors/kluster-error.ts';
 import { savedText } from '../../base/core/saved-text.ts';
@@ -24,7 +25,8 @@ const ownNames = ({ hostaddr, bind, names = [] }: HomeConfig): readonly string[]
     ...(['0.0.0.0', '::'].includes(bind) ? [] : [bind]),
     'localhost',
     '127.0.0.1',
-    ...names,
+    // A certificate has only ASCII names.
+    ...names.map((name) => (/\P{ASCII}/u.test(name) ? domainToASCII(name) : name)),
   ]),
 ];
 

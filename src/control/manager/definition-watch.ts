@@ -6,7 +6,6 @@ import {
   type DefinitionState,
 } from '../catalog/logs/definition-states.ts';
 import { KlusterError, errorText } from '../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../base/core/group-by.ts';
 import type { ClusterId } from '../../base/core/ids.ts';
 import { doubledDelayMs } from '../../base/core/timing.ts';
 import { fallbackMs } from '../../base/system/periodic.ts';
@@ -109,7 +108,7 @@ export class DefinitionWatch {
       signal,
     );
     const locks = new Set(jobs.flatMap((job) => job.locks));
-    const clusters = groupBy(all, ({ clusterId }) => clusterId);
+    const clusters = Map.groupBy(all, ({ clusterId }) => clusterId);
     for (const gone of this.#loop.removeOthers(new Set(clusters.keys()))) this.#clusters.delete(gone);
     for (const [id, states] of clusters) {
       const [at, hasJob] = [performance.now(), locks.has(`cluster:${String(id)}`)];

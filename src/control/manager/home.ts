@@ -1,7 +1,6 @@
 import { chmod, mkdir, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { unlessMissing } from '../../base/core/errors/has-code.ts';
 import { KlusterError, errorText } from '../../base/core/errors/kluster-error.ts';
 
 /**
@@ -115,7 +114,7 @@ export async function ensureHome(home: Home): Promise<void> {
 
 async function makeDirectory(directory: string, mode: number): Promise<void> {
   try {
-    for (const parent of parentsOf(directory)) await makeIfMissing(parent);
+    await mkdir(directory, { recursive: true });
     await chmod(directory, mode);
   } catch (error) {
     throw new KlusterError(
@@ -124,23 +123,6 @@ async function makeDirectory(directory: string, mode: number): Promise<void> {
       { cause: error },
     );
   }
-}
-
-/**
- * Not mkdir's `recursive`: Node 20 loops for ever where the kernel answers ENOENT, for example below /proc.
- */
-async function makeIfMissing(directory: string): Promise<void> {
-  if (await isDirectory(directory)) return;
-  try {
-    await mkdir(directory);
-  } catch (error) {
-    // Another command may have created it in the meantime.
-    if (!(await isDirectory(directory))) throw error;
-  }
-}
-
-async function isDirectory(path: string): Promise<boolean> {
-  return (await unlessMissing(stat(path)))?.isDirectory() ?? false;
 }
 
 export interface EngineOwner {

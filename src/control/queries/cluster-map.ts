@@ -1,7 +1,6 @@
 import type { Catalog } from '../catalog/catalog.ts';
 import { suspendedUntil, type NoSwitch } from '../catalog/noswitch.ts';
 import type { InstanceView } from '../../base/core/agent-protocol.ts';
-import { groupBy } from '../../base/core/group-by.ts';
 import {
   colonAddress,
   isInUse,
@@ -78,8 +77,8 @@ function machineMap(
   machines: readonly Machine[],
   trees: readonly ClusterTree[],
 ): readonly KnownMachineJson[] {
-  const carried = groupBy(nodesOf(trees), ({ hostaddr }) => hostaddr);
-  return [...groupBy(machines, ({ hostaddr }) => hostaddr)].flatMap(([hostaddr, rows]) => {
+  const carried = Map.groupBy(nodesOf(trees), ({ hostaddr }) => hostaddr);
+  return [...Map.groupBy(machines, ({ hostaddr }) => hostaddr)].flatMap(([hostaddr, rows]) => {
     const [first] = rows;
     if (first === undefined) return [];
     return {

@@ -1,5 +1,4 @@
 import type { Catalog } from '../catalog/catalog.ts';
-import { groupBy } from '../../base/core/group-by.ts';
 import type { Cluster, ComputeNode, ProxyNode, Shard, StorageNode } from '../../base/core/model.ts';
 
 export interface ShardTree {
@@ -19,10 +18,10 @@ export interface ClusterTree {
 export function clusterTrees(catalog: Catalog, signal: AbortSignal): Promise<readonly ClusterTree[]> {
   return catalog.database.read(async (sql) => {
     const clusters = await catalog.clusters.list(sql);
-    const shards = groupBy(await catalog.shards.list(sql), ({ clusterId }) => clusterId);
-    const nodes = groupBy(await catalog.storageNodes.list(sql), ({ shardId }) => shardId);
-    const comps = groupBy(await catalog.computeNodes.list(sql), ({ clusterId }) => clusterId);
-    const proxies = groupBy(await catalog.proxies.list(sql), ({ clusterId }) => clusterId);
+    const shards = Map.groupBy(await catalog.shards.list(sql), ({ clusterId }) => clusterId);
+    const nodes = Map.groupBy(await catalog.storageNodes.list(sql), ({ shardId }) => shardId);
+    const comps = Map.groupBy(await catalog.computeNodes.list(sql), ({ clusterId }) => clusterId);
+    const proxies = Map.groupBy(await catalog.proxies.list(sql), ({ clusterId }) => clusterId);
     return clusters.map((cluster) => ({
       cluster,
       shards: (shards.get(cluster.id) ?? []).map((shard) => ({ shard, nodes: nodes.get(shard.id) ?? [] })),

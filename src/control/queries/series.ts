@@ -1,7 +1,6 @@
 import type { RecordedSeries, SeriesRequest } from '../../base/core/agent-protocol.ts';
 import { KlusterError } from '../../base/core/errors/kluster-error.ts';
 import { figures as knownFigures, recordMs } from '../../base/core/figures.ts';
-import { groupBy } from '../../base/core/group-by.ts';
 import type { LiveFiguresJson, NodeSeriesJson, SeriesJson } from '../../base/core/api/rest-types.ts';
 import type { Services } from '../jobs/services.ts';
 import { SeriesPlaces, type SeriesPlace } from './series-places.ts';
@@ -74,7 +73,7 @@ export class SeriesReader {
     ask: (places: readonly SeriesPlace[]) => Promise<readonly Found[]>,
   ): Promise<readonly Found[]> {
     const places = await this.#places.find(nodes, signal);
-    const groups = [...groupBy(places, ({ agent }) => agent.hostaddr).values()];
+    const groups = [...Map.groupBy(places, ({ agent }) => agent.hostaddr).values()];
     return (await Promise.all(groups.map(ask))).flat();
   }
 }

@@ -3,7 +3,6 @@ import { clusterNames } from '../catalog/history/cluster-names.ts';
 import type { NoSwitch } from '../catalog/noswitch.ts';
 import { packageVersion } from '../../base/system/package-version.ts';
 import { KlusterError } from '../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../base/core/group-by.ts';
 import { judgeCluster } from '../../base/core/health.ts';
 import { shardId } from '../../base/core/ids.ts';
 import type { HostPort, Machine } from '../../base/core/model.ts';
@@ -42,7 +41,7 @@ const shownFailovers = 50;
 type Reports = ReadonlyMap<string, HostInstances>;
 
 function machineList(machines: readonly Machine[], reports: Reports): readonly MachineJson[] {
-  return [...groupBy(machines, ({ hostaddr }) => hostaddr)].map(([hostaddr, rows]) => ({
+  return [...Map.groupBy(machines, ({ hostaddr }) => hostaddr)].map(([hostaddr, rows]) => ({
     hostaddr,
     roles: rows.map(({ machineType }) => machineType),
     status: reports.get(hostaddr) === undefined ? 'offline' : 'online',

@@ -17,7 +17,7 @@ import { whileFilling } from './private-prefix.ts';
 import { SetupError, progress } from './report.ts';
 
 /** The extension is built with warnings as errors, so a new compiler must be tried before users get it. */
-const compiler = 'gcc=14';
+const compiler = 'gcc=16';
 /** The C library for which conda-forge builds PostgreSQL. Its headers include xlocale.h, which later ones lack. */
 const systemHeaders = `sysroot_linux-${process.arch === 'x64' ? '64' : machine()}=2.17`;
 const buildTools = ['mariadb-connector-c', compiler, systemHeaders, 'make'];

@@ -87,7 +87,14 @@ abstract class DirectWorkload extends Workload {
     this.#current += 1;
     if (node === undefined) throw new Error('no nodes');
     const { hostaddr: host, port, user, password } = node;
-    const session = await mysql.createConnection({ host, port, user, password, connectTimeout: 1000 });
+    const session = await mysql.createConnection({
+      host,
+      port,
+      user,
+      password,
+      connectTimeout: 1000,
+      allowPublicKeyRetrieval: true,
+    });
     session.on('error', () => undefined);
     this.#session = session;
     return session;

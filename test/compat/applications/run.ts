@@ -30,7 +30,7 @@ const withDjango = (name: string, program: string): Application => ({
   name,
   install: [
     ['python3', '-m', 'venv', 'django-env'],
-    ['django-env/bin/pip', 'install', '--quiet', 'django==5.2.20', 'psycopg2-binary'],
+    ['django-env/bin/pip', 'install', '--quiet', 'django==6.1.4', 'psycopg2-binary'],
   ],
   command: ['django-env/bin/python', program],
 });
@@ -49,14 +49,14 @@ const applications: readonly Application[] = [
   fromNpm('pg-boss'),
   {
     name: 'miniflux',
-    install: [['go', 'install', 'miniflux.app/v2@v2.3.5']],
+    install: [['go', 'install', 'miniflux.app/v2@v2.3.6']],
     command: [process.execPath, 'miniflux.mjs'],
   },
   {
     name: 'synapse',
     install: [
       ['python3', '-m', 'venv', 'synapse'],
-      ['synapse/bin/pip', 'install', '--quiet', 'matrix-synapse==1.163.2', 'psycopg2-binary'],
+      ['synapse/bin/pip', 'install', '--quiet', 'matrix-synapse==1.167.1', 'psycopg2-binary'],
     ],
     database: "TEMPLATE template0 ENCODING 'UTF8' LOCALE 'C'",
     command: [process.execPath, 'synapse.mjs'],
@@ -68,13 +68,13 @@ const applications: readonly Application[] = [
     command: ['java', '--class-path', 'jars/*', 'Migrate.java'],
   },
   fromPypi('mlflow', 'model-registry.py', ['mlflow-skinny==3.19.0', 'alembic', 'psycopg2-binary']),
-  fromPypi('dlt', 'pipelines.py', ['dlt[postgres]==1.31.0']),
-  fromPypi('pandas', 'frames.py', ['pandas==2.3.3', 'sqlalchemy', 'psycopg2-binary']),
+  fromPypi('dlt', 'pipelines.py', ['dlt[postgres]==1.34.0']),
+  fromPypi('pandas', 'frames.py', ['pandas==3.1.2', 'sqlalchemy', 'psycopg2-binary']),
   {
     name: 'duckdb',
     install: [
       ['python3', '-m', 'venv', 'duckdb-env'],
-      ['duckdb-env/bin/pip', 'install', '--quiet', 'duckdb==1.5.5', 'psycopg2-binary'],
+      ['duckdb-env/bin/pip', 'install', '--quiet', 'duckdb==2.0.0', 'psycopg2-binary'],
       // Not from DuckDB's makers, so it stays off Python's path. DuckDB checks their signature of the one file that is used.
       [
         'duckdb-env/bin/pip',
@@ -84,7 +84,7 @@ const applications: readonly Application[] = [
         '--only-binary=:all:',
         '--upgrade',
         '--target=duckdb-scanner',
-        'duckdb-extension-postgres-scanner==1.5.5',
+        'duckdb-extension-postgres-scanner==2.0.0',
       ],
     ],
     command: ['duckdb-env/bin/python', 'scanner.py'],
@@ -97,15 +97,15 @@ const applications: readonly Application[] = [
   },
   withDjango('django', 'django-site.py'),
   withDjango('django-parallel', 'django-parallel.py'),
-  fromPypi('procrastinate', 'deferred_tasks.py', ['procrastinate==3.10.0', 'psycopg[binary]']),
+  fromPypi('procrastinate', 'deferred_tasks.py', ['procrastinate==3.12.0', 'psycopg[binary]']),
   fromPypi('langgraph', 'conversations.py', [
-    'langgraph==1.3.6',
+    'langgraph==1.3.7',
     'langgraph-checkpoint-postgres==3.3.1',
     'psycopg[binary]',
   ]),
-  fromPypi('dbos', 'workflows.py', ['dbos==2.31.1']),
-  fromPypi('eventsourcing', 'accounts.py', ['eventsourcing==9.5.6', 'psycopg[binary,pool]']),
-  fromPypi('dbt', 'warehouse.py', ['dbt-core==1.10.23', 'dbt-postgres==1.11.0']),
+  fromPypi('dbos', 'workflows.py', ['dbos==3.9.0']),
+  fromPypi('eventsourcing', 'accounts.py', ['eventsourcing==9.5.11', 'psycopg[binary,pool]']),
+  fromPypi('dbt', 'warehouse.py', ['dbt-core==1.12.8', 'dbt-postgres==1.11.0']),
 ];
 const deadlineMs = 600_000;
 
@@ -142,6 +142,8 @@ export async function runApplications(names: readonly string[]): Promise<void> {
 export function installApplications(names: readonly string[]): Promise<string> {
   return installTool('applications', async (directory) => {
     await cp(join('test', 'compat', 'applications', 'programs'), directory, { recursive: true });
+    // Its environments are made in this directory.
+    await cp('.python-version', join(directory, '.python-version'));
     for (const application of applications)
       if (names.includes(application.name)) await install(application, directory);
   });

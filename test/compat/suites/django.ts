@@ -5,12 +5,12 @@ import { runProgram } from '../../../src/control/setup/run-program.ts';
 import { PythonTools } from '../../support/python-tools.ts';
 import type { Failure, Outcome, Suite } from './suite.ts';
 
-const version = '5.2.20';
+const version = '6.1.4';
 const python = new PythonTools(`django-${version}`, [
-  'asgiref==3.14.0',
+  'asgiref==3.14.1',
   'sqlparse==0.6.1',
   'psycopg[binary,pool]==3.3.11',
-  'pillow==13.0.0',
+  'pillow==13.1.0',
   'pyyaml==6.0.5',
 ]);
 const testDirectory = join(python.sources, 'tests');

@@ -6,7 +6,7 @@ import { PythonTools } from '../../support/python-tools.ts';
 import { runStatements } from '../servers.ts';
 import type { Outcome, Suite } from './suite.ts';
 
-const version = '2.0.59';
+const version = '2.1.11';
 const python = new PythonTools(`sqlalchemy-${version}`, [
   'pytest==9.2.0',
   'greenlet==3.5.6',

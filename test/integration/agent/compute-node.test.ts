@@ -133,7 +133,9 @@ test('the children of a postmaster that was killed without an agent end with its
   const options = await agentOptions(home, { hostaddr, port: 0 });
   const ending = await startAgent(options);
   const down = (remove: boolean) => shutDownInstances({ ...options, localPassword: '', remove });
-  onTestFinished(async () => void (await ending.close().then(() => down(true))));
+  onTestFinished(async () => {
+    await ending.close().then(() => down(true));
+  });
   const spec = postgresSpec({ hostaddr, port: 22_120, directory: home });
   const { datadir, pid } = await testClient(ending.address).create(id, spec);
   const orphan = await orphanIn(datadir);

@@ -181,7 +181,7 @@ describe('access to the agent', () => {
     const letterFor = (key: string): string =>
       sealFor(key, 'machine-keys', machineKeysText(machineKeys(next, hostaddr, [], testSecret)));
     const another = generateKeyPairSync('ec', { namedCurve: 'prime256v1' }).publicKey;
-    const wrong = letterFor(another.export({ type: 'spki', format: 'pem' }).toString());
+    const wrong = letterFor(another.export({ type: 'spki', format: 'pem' }));
     await expect(before.addKeys(wrong)).rejects.toMatchObject({ kind: 'bad_request' });
     await before.addKeys(letterFor(publicKey));
     expect(await before.instances()).toEqual([]);

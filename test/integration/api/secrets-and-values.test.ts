@@ -258,7 +258,12 @@ describe('alarm targets', () => {
 describe('the application', () => {
   it('does not get the rights of the manager through a variable', async () => {
     await set(storage, 'mandatory_roles', 'kluster_management');
-    const session = await mysql.createConnection({ host: proxy.hostaddr, port: proxy.port, ...application });
+    const session = await mysql.createConnection({
+      host: proxy.hostaddr,
+      port: proxy.port,
+      ...application,
+      allowPublicKeyRetrieval: true,
+    });
     try {
       await session.query('SET ROLE ALL');
       await expect(session.query('SELECT COUNT(*) FROM mysql.user')).rejects.toThrow(/command denied/);

@@ -54,6 +54,7 @@ async function connect(reads = false): Promise<Connection> {
     port,
     ...application,
     connectTimeout,
+    allowPublicKeyRetrieval: true,
   });
   session.on('error', () => undefined);
   return session;

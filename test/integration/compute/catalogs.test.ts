@@ -74,7 +74,9 @@ test('consoles find the shard of each table in pg_class; other clients do not se
 });
 
 test('reading a range over a domain does not run the checks of the domain as the reader', async () => {
-  onTestFinished(async () => void (await compute.query('ROLLBACK')));
+  onTestFinished(async () => {
+    await compute.query('ROLLBACK');
+  });
   await compute.query(`BEGIN; CREATE ROLE maker; GRANT CREATE ON SCHEMA public TO maker; SET LOCAL ROLE maker;
     CREATE DOMAIN own AS int CHECK (current_user = 'maker'); CREATE TYPE owns AS RANGE (subtype = own);
     CREATE TABLE ranges (r owns); INSERT INTO ranges VALUES ('[1,2)'); RESET ROLE`);
@@ -275,7 +277,9 @@ describe('sizes', () => {
 
   test('cost the same for any number of tables, and leave the transaction on the shards alone', async () => {
     await sql.query('BEGIN ISOLATION LEVEL READ COMMITTED');
-    onTestFinished(async () => void (await sql.query('ROLLBACK')));
+    onTestFinished(async () => {
+      await sql.query('ROLLBACK');
+    });
     expect(await sizeQuestions(pair.node, sql)).toBeLessThanOrEqual(2);
     await sql.query('ROLLBACK');
     const { port, user, password } = pair.node.shards[0]?.options('mysql') ?? pair.node.address;

@@ -60,7 +60,9 @@ test.each(['force_generic_plan', 'force_custom_plan'])(
   async (mode) => {
     await sharded.query(`SET plan_cache_mode = ${mode}`);
     await plain.query(`SET plan_cache_mode = ${mode}`);
-    onTestFinished(async () => void (await sharded.query('RESET plan_cache_mode')));
+    onTestFinished(async () => {
+      await sharded.query('RESET plan_cache_mode');
+    });
     for (const [number, { text, values }] of routedStatements.entries())
       for (const each of values) {
         const name = `case ${String(number)}`;

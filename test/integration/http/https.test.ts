@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { appendFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
@@ -192,4 +193,18 @@ it('takes a renewed certificate without a restart, and keeps the old one while t
   } finally {
     await renewing.close();
   }
+});
+
+it('an international name gets into the own certificate in its ASCII form', async () => {
+  const other = homeAt(await scratchDirectory());
+  await ensureHome(other);
+  const options = { home: other, config: { ...config, names: ['bücher.example'] }, logger };
+  const present = async (): Promise<X509Certificate> => {
+    await ApiCertificate.open(options);
+    const names = [hostaddr, 'localhost', '127.0.0.1', 'xn--bcher-kva.example'];
+    return new X509Certificate(await ensureApiCertificate(other.managersDirectory, names));
+  };
+  const first = await present();
+  expect(first.checkHost('xn--bcher-kva.example')).toBeDefined();
+  expect((await present()).serialNumber).toBe(first.serialNumber);
 });

@@ -60,6 +60,17 @@ async function post(path: string, body: object, headers = {}): Promise<unknown> 
 
 const named = { job_type: 'echo', paras: { cluster_id: 'my shop', shard_id: 'shard_1' } };
 
+test.each([
+  'application/json; utf-8',
+  'application/json;charset = utf-8',
+  'Application/JSON ; charset:utf-8',
+])('the content type %s is JSON', async (type) => {
+  for (const path of ['/HttpService/Emit', '/api/v1/jobs'])
+    expect(await post(path, named, { 'content-type': type })).toMatchObject({
+      attachment: { cluster_id: 2 },
+    });
+});
+
 test.each(['/HttpService/Emit', '/api/v1/jobs'])('%s takes names for ids', async (path) => {
   expect(await post(path, named)).toMatchObject({ attachment: { cluster_id: 2, shard_id: 20 } });
 });

@@ -180,7 +180,9 @@ test('an image has what the test of its copy has written to a large table', asyn
   const session = await management(22_510);
   await session.query('SET SESSION sql_log_bin = OFF');
   await session.query('CREATE TABLE shop.large (id SERIAL, text VARCHAR(400))');
-  onTestFinished(async () => void (await session.query('DROP TABLE shop.large')));
+  onTestFinished(async () => {
+    await session.query('DROP TABLE shop.large');
+  });
   await session.query(
     'INSERT INTO shop.large (text) SELECT a.text FROM shop.t a, shop.t b WHERE a.id <= 1000 AND b.id <= 20',
   );
@@ -336,7 +338,9 @@ test("a copy that cannot wait has only the operator's limit", async () => {
 test('storing is slower while applications write', async () => {
   const session = await management(22_510);
   await session.query('CREATE TABLE shop.writes (n SERIAL)');
-  onTestFinished(async () => void (await session.query('DROP TABLE shop.writes')));
+  onTestFinished(async () => {
+    await session.query('DROP TABLE shop.writes');
+  });
   const { user, password } = accountFor('management');
   const copies: Pick<DataCopies, 'ask'> = {
     ask: (work, within) => withMysql({ hostaddr, port: 22_510, user, password }, within, work),

@@ -181,7 +181,9 @@ describe('a pool of 50 sessions', () => {
     const limit = (count: number) =>
       rowsAt(node, 'metadata', `ALTER USER kluster_compute_1 WITH MAX_USER_CONNECTIONS ${String(count)}`);
     await limit(20);
-    onTestFinished(async () => void (await limit(0)));
+    onTestFinished(async () => {
+      await limit(0);
+    });
     const outcomes = (await sessions(50, node)).map((session) =>
       outcomeOf(session.query("SELECT setval('numbers', 1)")),
     );

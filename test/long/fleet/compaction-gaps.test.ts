@@ -64,7 +64,9 @@ afterAll(() => ground?.close());
 
 it("runs no user's function as a superuser when it reads a materialized view", async ({ onTestFinished }) => {
   await run(0, 'postgres', 'CREATE DATABASE rights OWNER boss');
-  onTestFinished(async () => void (await run(0, 'postgres', 'DROP DATABASE rights')));
+  onTestFinished(async () => {
+    await run(0, 'postgres', 'DROP DATABASE rights');
+  });
   await run(
     0,
     'rights',

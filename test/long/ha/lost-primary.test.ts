@@ -154,7 +154,12 @@ describe('an rbr shard that loses its primary', () => {
     const kills: (() => Promise<unknown>)[] = [];
     for (const [index, node] of (await replicas()).entries()) {
       const { hostaddr, port } = node;
-      const client = await mysql2.createConnection({ host: hostaddr, port, ...management });
+      const client = await mysql2.createConnection({
+        host: hostaddr,
+        port,
+        ...management,
+        allowPublicKeyRetrieval: true,
+      });
       client.on('error', () => undefined);
       await client.query(statements[index] ?? 'DO 1');
       kills.push(() => onNode(node, `KILL ${String(client.threadId)}`));

@@ -148,8 +148,10 @@ describe('the definitions of an import', { timeout: 480_000 }, () => {
     for (let isDone = false; !isDone; attempts += 1) {
       const stop = new AbortController();
       let steps = 0;
-      const onProgress = (): void =>
-        void ((steps += 1) === 20 && setTimeout(() => stop.abort(), attempts * 3));
+      const onProgress = (): void => {
+        steps += 1;
+        if (steps === 20) setTimeout(() => stop.abort(), attempts * 3);
+      };
       await createTargetDatabase(request);
       isDone = await defineTarget({ ...request, signal: stop.signal, onProgress }).then(
         () => true,

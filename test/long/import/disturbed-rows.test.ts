@@ -192,7 +192,9 @@ describe('the rows of an import', () => {
         await session.query('SELECT pg_reload_conf(), pg_sleep(1)');
       });
     await setStandby('absent');
-    onTestFinished(async () => void (await setStandby('')));
+    onTestFinished(async () => {
+      await setStandby('');
+    });
     const committing = rows.onSource('INSERT INTO bag VALUES (1)');
     await until(signal(), 120_000, 'the commit', async () => {
       const waiting = await rows.onSource("SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep'");

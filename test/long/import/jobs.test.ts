@@ -138,7 +138,9 @@ describe('an import', { timeout }, () => {
       cluster,
       `CREATE TABLE ballast WITH (shard = 1) AS SELECT repeat('x', 1000000) FROM generate_series(1, 70)`,
     );
-    onTestFinished(async () => void (await rowsAt(cluster, 'DROP TABLE ballast')));
+    onTestFinished(async () => {
+      await rowsAt(cluster, 'DROP TABLE ballast');
+    });
     expect(await placements()).toEqual(['shard 2']);
   });
 

@@ -104,7 +104,7 @@ export class FreezingProxy {
 
   #link(from: Socket, to: Socket, isLost: (data: Buffer) => boolean = () => false): void {
     this.#sockets.add(from);
-    from.on('data', (data) => {
+    from.on('data', (data: Buffer) => {
       if (this.#frozen || isLost(data)) return;
       if (this.#delayMs === 0) to.write(data);
       else setTimeout(() => to.write(data), this.#delayMs);

@@ -2,7 +2,6 @@ import { expect } from 'vitest';
 import { withDeadline } from '../../../src/base/core/abort.ts';
 import type { ClusterJson } from '../../../src/base/core/api/rest-types.ts';
 import type { JsonObject } from '../../../src/base/core/json.ts';
-import type { Instances } from '../../../src/agent/instances/instances.ts';
 import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
 import { withTextSession } from '../../../src/base/engines/postgres/text-session.ts';
 import { textOf, type SqlAddress, type SqlRow, type SqlSession } from '../../../src/base/engines/sql.ts';
@@ -15,6 +14,7 @@ import type { SourceAddress } from '../../../src/base/core/imports/source-addres
 import { seal } from '../../../src/base/core/trust/seal.ts';
 import type { TestInstallation } from '../installation.ts';
 import type { SourceServer } from './source-server.ts';
+import { unusedInstances } from '../fakes/unused-instances.ts';
 
 const secret = 'the secret of an agent';
 const patience = (): AbortSignal => AbortSignal.timeout(400_000);
@@ -141,7 +141,7 @@ export class WayBackPair {
       stateDirectory: '',
     };
     const ended = wayBackOperation
-      .run({ ...context, instances: {} as Instances }, request)
+      .run({ ...context, instances: unusedInstances }, request)
       .catch((error: unknown) => error);
     const kill = async (): Promise<void> => {
       abort.abort(new Error('killed'));

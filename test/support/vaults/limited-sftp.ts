@@ -36,6 +36,8 @@ export async function startLimitedSftp(port: number, content: Buffer): Promise<V
   const login = { user: 'somebody', login: { password: 'p' }, hostKey: digest.replace(/=+$/, '') };
   return {
     address: { kind: 'sftp', hostaddr, port, path: '/backups', ...login },
-    stop: async () => void (await once(server.close(), 'close')),
+    stop: async () => {
+      await once(server.close(), 'close');
+    },
   };
 }

@@ -10,7 +10,7 @@
     <dependency>
       <groupId>org.apache.hadoop</groupId>
       <artifactId>hadoop-client-minicluster</artifactId>
-      <version>3.4.2</version>
+      <version>3.5.0</version>
     </dependency>
     <!-- WebHDFS needs its class DatatypeConverter, which newer versions of Java lack. -->
     <dependency>

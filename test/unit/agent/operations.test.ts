@@ -1,11 +1,11 @@
 import { pino } from 'pino';
 import Type from 'typebox';
 import { expect, test } from 'vitest';
-import type { Instances } from '../../../src/agent/instances/instances.ts';
 import { defineOperation } from '../../../src/agent/operations/operation.ts';
 import { Operations } from '../../../src/agent/operations/operations.ts';
 import { pause } from '../../../src/base/core/timing.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
+import { unusedInstances } from '../../support/fakes/unused-instances.ts';
 
 const order = (name: string) => ({ kind: 'work', request: { name } });
 
@@ -25,7 +25,7 @@ function agentIn(directory: string, calls: string[], cleanUp: () => Promise<void
     },
   });
   const logger = pino({ enabled: false });
-  return Operations.open({ directory, kinds: [kind], instances: {} as Instances, secret: 'secret', logger });
+  return Operations.open({ directory, kinds: [kind], instances: unusedInstances, secret: 'secret', logger });
 }
 
 test.for(['b', 'elsewhere'])(

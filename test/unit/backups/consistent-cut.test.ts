@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   consistentCut,
@@ -89,8 +89,8 @@ function isThere(name: string, { shard, steps }: ShardTail, { ends, commits }: C
   return own.some(({ step }) => step === 'commit') || (own.length > 0 && commits.includes(name));
 }
 
-test('no transaction is restored partly, for any clocks and any missing logs', () => {
-  fc.assert(
+test('no transaction is restored partly, for any clocks and any missing logs', async () => {
+  await fc.assert(
     fc.property(history, (past) => {
       const { tails, cut } = cutOf(past);
       for (const { name, shards } of past.transactions) {
@@ -104,13 +104,13 @@ test('no transaction is restored partly, for any clocks and any missing logs', (
   );
 });
 
-test('with exact clocks and complete logs, exactly the transactions committed before the given time are restored', () => {
+test('with exact clocks and complete logs, exactly the transactions committed before the given time are restored', async () => {
   const complete = history.map((past) => ({
     ...past,
     clocks: [0, 0, 0, 0],
     stored: Array.from({ length: 4 }, () => 2 * longest),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(complete, (past) => {
       const { tails, cut } = cutOf(past);
       expect(cut.ends.size).toBe(0);

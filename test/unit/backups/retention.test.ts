@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { keptImages } from '../../../src/base/core/backups/retention.ts';
 
@@ -14,10 +14,10 @@ test('some are kept however old they are', () => {
   expect(keptImages([40, 30, 20].map(daysAgo), { days: 7, images: 2 }, now)).toEqual([20, 30].map(daysAgo));
 });
 
-test('every moment of the retention has an image before it, if any image is as old', () => {
+test('every moment of the retention has an image before it, if any image is as old', async () => {
   const ages = fc.array(fc.double({ min: 0, max: 30, noNaN: true }), { minLength: 1, maxLength: 12 });
   const days = fc.integer({ min: 0, max: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(ages, days, fc.integer({ min: 1, max: 4 }), (all, kept, least) => {
       const found = keptImages(all.map(daysAgo), { days: kept, images: least }, now);
       expect(found.length).toBeGreaterThanOrEqual(Math.min(least, all.length));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { TableBackup } from '../../../src/control/catalog/backups/table-backups.ts';
 import { copyLine } from '../../../src/features/backups/core/copy-text.ts';
@@ -16,10 +16,10 @@ function parsed(line: string): readonly (string | null)[] {
   );
 }
 
-test('a row is one line, from which COPY reads the same values', () => {
+test('a row is one line, from which COPY reads the same values', async () => {
   const text = fc.string({ unit: fc.constantFrom('\\', 'N', '.', '\n', '\r', '\t', '\v', 'n', "'", 'ü') });
   const row = fc.array(fc.option(text), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(row, (cells) => {
       const line = copyLine(cells);
       expect(line.match(/[\n\r]/g)).toEqual(['\n']);

@@ -7,8 +7,8 @@ import { formatTable } from '../../../src/control/cli/table.ts';
 import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
 
 describe('connection URLs', () => {
-  test('carry any user, password and database through a URL parser unchanged', () => {
-    fc.assert(
+  test('carry any user, password and database through a URL parser unchanged', async () => {
+    await fc.assert(
       fc.property(
         fc.string({ unit: 'grapheme', minLength: 1 }),
         fc.string({ unit: 'grapheme', minLength: 1 }),

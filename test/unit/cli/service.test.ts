@@ -6,9 +6,11 @@ import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   homeOfUnit,
+  programOfUnit,
   serverRoles,
   unitName,
   unitText,
+  withProgram,
   type Service,
 } from '../../../src/control/cli/service/units.ts';
 
@@ -39,6 +41,18 @@ describe('systemd units', () => {
   test('name the home that they serve', () => {
     expect(homeOfUnit(unitText(serviceFor(home, 'agent')))).toBe(home);
     expect(homeOfUnit('[Service]\nExecStart=/bin/true\n')).toBeUndefined();
+  });
+
+  test('can get another program, and keep the rest', () => {
+    const [old, next] = [
+      ['/usr/bin/node', '/a/kluster'],
+      ['/50%% $$&/node', '/my $1/kluster'],
+    ] as const;
+    const textWith = (program: readonly string[]): string =>
+      unitText({ ...serviceFor(home, 'agent'), command: [...program, 'agent', '--home', home] });
+    expect(withProgram(textWith(old), next)).toBe(textWith(next));
+    expect(programOfUnit(textWith(next))).toEqual(next);
+    expect(programOfUnit('[Service]\nExecStart=/bin/true\n')).toBeUndefined();
   });
 
   test('refuse paths that would need escapes', () => {

@@ -53,9 +53,9 @@ const cluster: ClusterJson = {
   ],
 };
 
-test('a shell reads the printed words back as they are', () => {
+test('a shell reads the printed words back as they are', async () => {
   const word = fc.string({ minLength: 1 }).filter((text) => !text.includes('\0'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(word, { minLength: 1, maxLength: 4 }), (words) => {
       const read = execFileSync('sh', ['-c', `printf '%s\\0' ${shellWords(words)}`], { encoding: 'utf8' });
       expect(read.split('\0').slice(0, -1)).toEqual(words);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { GtidSet } from '../../../src/base/core/gtid-set.ts';
 
@@ -43,8 +43,8 @@ describe('GTID sets', () => {
     expect(set.ofSourcesIn(GtidSet.parse(`${first}:9`)).toString()).toBe(`${first}:1-3`);
   });
 
-  it('agrees with plain sets on union, difference, containment and size', () => {
-    fc.assert(
+  it('agrees with plain sets on union, difference, containment and size', async () => {
+    await fc.assert(
       fc.property(members, members, (left, right) => {
         const [a, b] = [setOf(left), setOf(right)];
         const [plainA, plainB] = [names(left), names(right)];

@@ -198,7 +198,7 @@ describe('the health of a cluster', () => {
     expect(judged('healthy', [low]).slice(0, 2)).toEqual(['degraded', ['disk_low']]);
   });
 
-  it('never contradicts itself, whatever was reported', () => {
+  it('never contradicts itself, whatever was reported', async () => {
     const status = fc.constantFrom(
       'active',
       'active',
@@ -219,7 +219,7 @@ describe('the health of a cluster', () => {
     const change = fc.record({ status, standing: fc.option(seen), disk: fc.option(disk) });
     const nodes = fc.array(change, { minLength: 1, maxLength: 3 });
     const state = fc.constantFrom(null, 'healthy', 'healthy', ...Object.keys(shardStates));
-    fc.assert(
+    await fc.assert(
       fc.property(state, nodes, (found, changes) => {
         const map = judgeCluster(
           cluster(

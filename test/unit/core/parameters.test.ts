@@ -70,8 +70,8 @@ function withoutEmptyLists<Paras extends object>(paras: Paras): Partial<Paras> {
 }
 
 describe('valid parameters', () => {
-  it('mean the same as numbers and as text, in any wrapping', () => {
-    fc.assert(
+  it('mean the same as numbers and as text, in any wrapping', async () => {
+    await fc.assert(
       fc.property(valid, (paras) => {
         const expected = { ok: true, value: withoutEmptyLists(paras) };
         expect(parse(paras)).toEqual(expected);
@@ -88,8 +88,8 @@ describe('valid parameters', () => {
     expect(violationsOf({ ...given, hosts: '[10.0.0.1' })).toEqual(['paras.hosts 70181']);
   });
 
-  it('come out of a second parsing unchanged', () => {
-    fc.assert(
+  it('come out of a second parsing unchanged', async () => {
+    await fc.assert(
       fc.property(fc.oneof(valid, valid.map(asText)), (paras) => {
         const once = parse(paras);
         expect(once.ok && parse(once.value)).toEqual(once);
@@ -97,8 +97,8 @@ describe('valid parameters', () => {
     );
   });
 
-  it('ignore and remove unknown keys', () => {
-    fc.assert(
+  it('ignore and remove unknown keys', async () => {
+    await fc.assert(
       fc.property(
         valid,
         fc.dictionary(
@@ -127,7 +127,7 @@ describe('valid parameters', () => {
 });
 
 describe('violations', () => {
-  it('are all reported, each once, with the code of its rule', () => {
+  it('are all reported, each once, with the code of its rule', async () => {
     const broken = {
       shards: ['abc', '', '0', 257, -1, 1.5, null, true, [], '1e3', '0x10', '1'.repeat(40)],
       ha_mode: ['raft', '', 7, null],
@@ -137,7 +137,7 @@ describe('violations', () => {
       master: ['-x', 'a b', 'x;y', '10.0.0.1:'],
     } satisfies Record<string, readonly Json[]>;
     const fields = Object.keys(broken) as (keyof typeof broken)[];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.subarray(fields, { minLength: 1 }), fc.nat(), (chosen, pick) => {
         const paras: Record<string, Json> = { shards: 1, ha_mode: 'mgr' };
         for (const field of chosen) paras[field] = broken[field][pick % broken[field].length] ?? null;
@@ -154,8 +154,8 @@ describe('violations', () => {
     expect(violationsOf({})).toEqual(['paras.shards 70072', 'paras.ha_mode 70071']);
   });
 
-  it('of parameters that are no object name the problem', () => {
-    fc.assert(
+  it('of parameters that are no object name the problem', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const paras = normaliseParas(value);
         if (typeof paras === 'object' && paras !== null && !Array.isArray(paras)) return;
@@ -178,9 +178,9 @@ describe('violations', () => {
 });
 
 describe('any input', () => {
-  it('is either parsed or refused, never a crash, and never touches prototypes', () => {
+  it('is either parsed or refused, never a crash, and never touches prototypes', async () => {
     const special = fc.constantFrom('__proto__', 'constructor', 'toString', 'hasOwnProperty');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.jsonValue(), fc.dictionary(special, fc.jsonValue())), (value) => {
         const result = parse(JSON.parse(JSON.stringify(value)) as Json);
         expect(result.ok || result.violations.length > 0).toBe(true);

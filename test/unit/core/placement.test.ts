@@ -97,8 +97,8 @@ const arbitraryShape = fc.record({
 });
 
 describe('placement of shards', () => {
-  test('never exceeds a machine, and refuses only when there is truly no room', () => {
-    fc.assert(
+  test('never exceeds a machine, and refuses only when there is truly no room', async () => {
+    await fc.assert(
       fc.property(arbitraryMachines, arbitraryShape, (machines, { groups, nodes }) => {
         const room = machines.reduce((total, of) => total + slotsOf(of), 0);
         const placement = shards(machines, groups, nodes);
@@ -118,8 +118,8 @@ describe('placement of shards', () => {
     );
   });
 
-  test('nodes of one shard share a machine only as often as no arrangement avoids it, and a warning names it', () => {
-    fc.assert(
+  test('nodes of one shard share a machine only as often as no arrangement avoids it, and a warning names it', async () => {
+    await fc.assert(
       fc.property(arbitraryMachines, arbitraryShape, (machines, { groups, nodes }) => {
         const placement = shards(machines, groups, nodes);
         if (!placement.placed) return;
@@ -136,25 +136,25 @@ describe('placement of shards', () => {
     );
   });
 
-  test('does not depend on the order of the machines', () => {
+  test('does not depend on the order of the machines', async () => {
     const shuffled = arbitraryMachines.chain((machines) =>
       fc.tuple(
         fc.constant(machines),
         fc.shuffledSubarray(machines, { minLength: machines.length, maxLength: machines.length }),
       ),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(shuffled, arbitraryShape, ([machines, permuted], { groups, nodes }) => {
         expect(shards(permuted, groups, nodes)).toEqual(shards(machines, groups, nodes));
       }),
     );
   });
 
-  test('uses as many racks per shard as it can', () => {
+  test('uses as many racks per shard as it can', async () => {
     const machines = fc
       .array(fc.constantFrom('a', 'b', 'c', 'd'), { minLength: 3, maxLength: 8 })
       .map((racks) => racks.map((rackId, index) => machine(`10.0.0.${String(index + 1)}`, { rackId })));
-    fc.assert(
+    await fc.assert(
       fc.property(machines, fc.integer({ min: 1, max: 3 }), (list, groups) => {
         const placement = shards(list, groups, 3);
         if (!placement.placed) throw new Error(placement.reasons.join('; '));
@@ -167,8 +167,8 @@ describe('placement of shards', () => {
     );
   });
 
-  test('equal machines get equal numbers of nodes and of primaries', () => {
-    fc.assert(
+  test('equal machines get equal numbers of nodes and of primaries', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 3, max: 9 }), fc.integer({ min: 1, max: 12 }), (count, groups) => {
         const machines = Array.from({ length: count }, (_, index) => machine(`10.0.0.${String(index + 1)}`));
         const hosts = hostsOf(shards(machines, groups, 3));

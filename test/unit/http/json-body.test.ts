@@ -10,8 +10,8 @@ function depthOf(value: unknown): number {
 }
 
 describe('nesting', () => {
-  it('is measured exactly, also with brackets and quotes in texts', () => {
-    fc.assert(
+  it('is measured exactly, also with brackets and quotes in texts', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 12 }), fc.integer({ min: 0, max: 12 }), (value, limit) => {
         for (const text of [JSON.stringify(value), JSON.stringify(value, null, 2)]) {
           // Text cannot be nested more deeply than its length.

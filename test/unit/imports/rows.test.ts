@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   copyLine,
@@ -43,8 +43,8 @@ describe('merged changes', () => {
   const small = fc.integer({ min: 0, max: 4 }).map(String);
   const step = fc.tuple(fc.constantFrom('insert', 'update', 'patch', 'delete'), small, small, small);
 
-  test('of a table with a key give the same rows, and never violate a unique key', () => {
-    fc.assert(
+  test('of a table with a key give the same rows, and never violate a unique key', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
         const source = new Map<unknown, Row>(['0', '1', '2'].map((key) => [key, [key, key, `old ${key}`]]));
         const target = new Map(source);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { jobId, type JobId } from '../../../src/base/core/ids.ts';
 import { backupLock } from '../../../src/base/core/backups/lock.ts';
@@ -101,8 +101,8 @@ class Harness {
 }
 
 describe('LockQueue', () => {
-  it('follows its rule for any sequence of submissions, starts and ends', () => {
-    fc.assert(
+  it('follows its rule for any sequence of submissions, starts and ends', async () => {
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 40 }), (actions) => {
         const harness = new Harness();
         for (const step of actions) harness.apply(step);

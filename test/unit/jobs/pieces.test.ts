@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import Type from 'typebox';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { text } from '../../../src/base/core/parameters/fields.ts';
@@ -14,8 +14,8 @@ import { progressOf } from '../../../src/control/jobs/progress.ts';
 import { maskerOf, secretValues, shownParas, shownRequest } from '../../../src/control/jobs/secrets.ts';
 
 describe('plainJson', () => {
-  it('returns any JSON value as it is read after a restart', () => {
-    fc.assert(
+  it('returns any JSON value as it is read after a restart', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 5 }), (value) => {
         const expected: unknown = JSON.parse(JSON.stringify(value));
         expect(plainJson(value, 'x')).toEqual(expected);

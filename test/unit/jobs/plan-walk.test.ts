@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { placePlan, stepsOf, type PlacedNode } from '../../../src/control/jobs/placed-plan.ts';
 import { SiblingFailed, walkBackward, walkForward } from '../../../src/control/jobs/plan-walk.ts';

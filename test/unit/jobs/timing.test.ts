@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { withDeadline } from '../../../src/base/core/abort.ts';
 import { retryDelayMs } from '../../../src/base/core/retry.ts';
@@ -110,8 +110,8 @@ describe('sleep', () => {
 });
 
 describe('retryDelayMs', () => {
-  it('doubles up to the maximum, and is at least half of the doubled value', () => {
-    fc.assert(
+  it('doubles up to the maximum, and is at least half of the doubled value', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 10_000 }),
         fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }),

@@ -8,6 +8,7 @@ import { shownParas } from '../../../src/control/jobs/secrets.ts';
 import type { Services } from '../../../src/control/jobs/services.ts';
 import { problemOfJob } from '../../../src/control/manager/alarms/problems.ts';
 import { alarmText } from '../../../src/control/missions/alarms/alarm-text.ts';
+import { sendMail } from '../../../src/control/missions/alarms/send-mail.ts';
 import { newWebhookSecret } from '../../../src/control/missions/alarms/send-webhook.ts';
 import { sendAlarm } from '../../../src/control/missions/alarms/send.ts';
 import { setAlarmTarget } from '../../../src/control/missions/alarms/targets.ts';
@@ -114,6 +115,17 @@ describe('the secrets of a target', () => {
     // The user is the host of the other server, and the password begins with its port.
     await byMail(`${other.url}${sign}rest@${new URL(meant.url).host}`);
     expect(other.said).toEqual([]);
+  });
+
+  test.each([`"${to}"`, `${to}(ops`])('%s is a sender and a receiver', async (given) => {
+    const { url, said } = await started(startMailServer);
+    await sendMail(
+      { kind: 'mail', server: url, from: given, to: [given] },
+      alarm('a'),
+      new AbortController().signal,
+    );
+    expect(said.join('')).toContain(`MAIL FROM:<${to}>`);
+    expect(said.join('')).toContain(`RCPT TO:<${to}>`);
   });
 
   test.each(['ops;dba@example.com', 'ops:dba@example.com'])(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   planBalance,
@@ -29,7 +29,7 @@ describe('a plan that balances shards', () => {
     ]);
   });
 
-  it('never increases the difference, moves nothing twice, and skips tables that cannot move', () => {
+  it('never increases the difference, moves nothing twice, and skips tables that cannot move', async () => {
     const loads = fc.array(
       fc.record({
         shard: fc.integer({ min: 1, max: 4 }),
@@ -38,7 +38,7 @@ describe('a plan that balances shards', () => {
       }),
       { maxLength: 40 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(loads, (given) => {
         const named = given.map((one, index) => ({ ...one, name: String(index) }));
         const { moves, before, after } = planBalance([1, 2, 3, 4], named);
@@ -92,10 +92,10 @@ describe('a plan for groups of partitions', () => {
     expect(planBalance([1, 2], [{ ...small, isMovable: false }, large]).moves).toMatchObject([{ to: 1 }]);
   });
 
-  it('ends with whole groups that are spread evenly, from any beginning, and moves nothing twice', () => {
+  it('ends with whole groups that are spread evenly, from any beginning, and moves nothing twice', async () => {
     const shard = fc.integer({ min: 1, max: 3 });
     const groups = fc.array(fc.tuple(shard, shard, fc.nat(1000)), { maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(groups, fc.array(fc.tuple(shard, fc.nat(5000))), (given, plain) => {
         const loads = [
           ...plain.map(([at, weight], index) => load(String(index), at, weight)),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { GtidSet } from '../../../src/base/core/gtid-set.ts';
 import { Backlog } from '../../../src/features/standby/core/follow/backlog.ts';
@@ -143,9 +143,9 @@ const skewsUpTo = (most: number) =>
   fc.array(fc.integer({ min: -most, max: most }), { minLength: shardCount + 1, maxLength: shardCount + 1 });
 const works = fc.array(work, { maxLength: 25, size: 'max' });
 
-test('each committed transaction is applied once, whole and in order, whatever the clocks say', () => {
+test('each committed transaction is applied once, whole and in order, whatever the clocks say', async () => {
   const anySkews = fc.oneof(skewsUpTo(0), skewsUpTo(50_000), skewsUpTo(1e8));
-  fc.assert(
+  await fc.assert(
     fc.property(works, anySkews, fc.gen(), (all, skews, random) => {
       const { happened, logs } = history(all, skews, random);
       const aborted = new Set(happened.filter(({ step }) => step === 'rollback').map(({ name }) => name));
@@ -175,8 +175,8 @@ test('each committed transaction is applied once, whole and in order, whatever t
   );
 });
 
-test('a round ends on the right side of each change of the definitions, although the clocks differ a little', () => {
-  fc.assert(
+test('a round ends on the right side of each change of the definitions, although the clocks differ a little', async () => {
+  await fc.assert(
     fc.property(works, skewsUpTo(margin / 2 - 1), fc.gen(), (all, skews, random) => {
       const { happened, logs } = history(all, skews, random);
       const standby = new Standby();

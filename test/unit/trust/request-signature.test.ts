@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   clockHeader,
@@ -59,9 +59,9 @@ describe('a signed request', () => {
     expect(verifyRequest('another', request, headers, Date.now())).toMatchObject({ ok: false });
   });
 
-  test('is refused when any header was changed', () => {
+  test('is refused when any header was changed', async () => {
     const names = Object.keys(signRequest(secret, request, 12));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...names), fc.string(), (name, value) => {
         const headers = signRequest(secret, request, 12);
         fc.pre(headers[name] !== value);

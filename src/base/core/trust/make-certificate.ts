@@ -39,8 +39,7 @@ const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 /** All clients of database servers know elliptic curves of this kind; some do not know Ed25519. */
 export const newKey = (): KeyObject => generateKeyPairSync('ec', { namedCurve: 'prime256v1' }).privateKey;
 
-export const privateKeyText = (key: KeyObject): string =>
-  key.export({ type: 'pkcs8', format: 'pem' }).toString();
+export const privateKeyText = (key: KeyObject): string => key.export({ type: 'pkcs8', format: 'pem' });
 
 const publicBytes = (key: KeyObject): Buffer =>
   (key.type === 'public' ? key : createPublicKey(key)).export({ type: 'spki', format: 'der' });

@@ -7,6 +7,7 @@ import type { EngineCommand, EngineInstance, EngineVersions, HeartbeatSession } 
 import type { InstanceInput } from '../engine-kind.ts';
 import type { EngineUser, MysqlInstallation } from '../installation/installation.ts';
 import { requireVersion } from '../installation/pinned-mysql.ts';
+import { anyServer } from '../mysql/session/connection.ts';
 import { logIn } from '../mysql/session/log-in.ts';
 import { readPlainFile, removeFiles } from '../../system/plain-file.ts';
 import { isDirectory } from '../../system/programs.ts';
@@ -134,7 +135,8 @@ export class RouterInstance implements EngineInstance {
   #logIn(): Promise<Connection> {
     const { hostaddr, port } = this.#input.spec;
     const { user, password } = this.#account;
-    return logIn({ host: hostaddr, port, user, password, connectTimeout: loginMs });
+    // Without TLS the first login after a start of the server needs its public key, which the driver does not fetch.
+    return logIn({ host: hostaddr, port, user, password, ssl: anyServer, connectTimeout: loginMs });
   }
 
   diagnose(log: string): 'port_busy' | null {

@@ -5,7 +5,6 @@ import { suspendedUntil } from '../noswitch.ts';
 import type { ShardLedger } from '../shard-ledger.ts';
 import type { ShardRecord } from '../shard-records.ts';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import type { ShardId } from '../../../base/core/ids.ts';
 import type { Shard } from '../../../base/core/model.ts';
 import { clusterScope } from '../trust/credentials.ts';
@@ -30,8 +29,11 @@ async function readRecords(
   const clusters = new Map(
     (await sources.clusters.listByIds(sql, clusterIds)).map((each) => [each.id, each]),
   );
-  const nodes = groupBy(await sources.storageNodes.listOfShards(sql, ids), ({ shardId }) => shardId);
-  const comps = groupBy(await sources.computeNodes.listOfClusters(sql, clusterIds), (comp) => comp.clusterId);
+  const nodes = Map.groupBy(await sources.storageNodes.listOfShards(sql, ids), ({ shardId }) => shardId);
+  const comps = Map.groupBy(
+    await sources.computeNodes.listOfClusters(sql, clusterIds),
+    (comp) => comp.clusterId,
+  );
   const accounts = await sources.credentials.listScopes(sql, clusterIds.map(clusterScope));
   const failovers = await sources.failovers.countAutomatic(sql, ids, failoverWindowSeconds);
   const suspensions = await sources.noSwitches.list(sql, null);

@@ -4,10 +4,10 @@ import type { Command } from 'commander';
 import { readKeys } from '../../../agent/trust/read-keys.ts';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { shellWords } from '../../../base/core/shell-words.ts';
-import { foreignWriter } from '../../../base/system/foreign-writer.ts';
 import { ensureHome, homeAt, type Home } from '../../manager/home.ts';
 import { defaultPorts, readHomeConfig } from '../../manager/home-config.ts';
 import { homeOf, type CliContext, type GlobalOptions } from '../context.ts';
+import { ownProgram, requireSafe } from '../service/program.ts';
 import { hasSystemd, homeOfService, installUnits, isService, removeUnits } from '../service/systemd.ts';
 import { serverRoles, unitName, type Service } from '../service/units.ts';
 import { printLine } from '../terminal.ts';
@@ -44,7 +44,7 @@ async function install(context: CliContext, named: Home): Promise<void> {
   const lock = await lockHome(home, context.interrupted);
   try {
     const servers = await serversOf(home);
-    const command = [await realpath(process.execPath), await realpath(context.program)];
+    const command = await ownProgram(context);
     await requireSafe([...command, home.directory]);
     await requireFree(home);
     const services = servers.map(({ role }): Service => ({
@@ -106,18 +106,6 @@ async function serversOf(home: Home): Promise<readonly WantedServer[]> {
     'configuration',
     `${home.secretFile} does not name a manager: replace it with a new invitation (\`kluster machine join\`)`,
   );
-}
-
-/** The services run as root. */
-async function requireSafe(paths: readonly string[]): Promise<void> {
-  for (const path of paths) {
-    const writable = await foreignWriter(path);
-    if (writable === undefined) continue;
-    throw new KlusterError(
-      'configuration',
-      `the services run as root and need ${path}, but another user can write to ${writable}`,
-    );
-  }
 }
 
 /** The names of the units are the same for all homes. */

@@ -32,9 +32,18 @@ export async function systemctl(...words: readonly string[]): Promise<void> {
   }
 }
 
+export const readUnit = (role: ServerRole): Promise<string | undefined> => readTextFile(unitFile(role));
+
+/** systemd uses it after `daemon-reload`. */
+export async function writeUnit(role: ServerRole, text: string): Promise<void> {
+  await replaceFile(unitFile(role), text);
+  // All users of the machine need to know which home is served.
+  await chmod(unitFile(role), 0o644);
+}
+
 /** The home that the installed service serves; undefined if there is no service. */
 export async function homeOfService(role: ServerRole): Promise<string | undefined> {
-  const text = await readTextFile(unitFile(role));
+  const text = await readUnit(role);
   return text === undefined ? undefined : homeOfUnit(text);
 }
 
@@ -52,12 +61,7 @@ async function realPath(directory: string): Promise<string> {
 
 /** Lets systemd start the services with the machine. Does not start them now. */
 export async function installUnits(services: readonly Service[]): Promise<void> {
-  for (const service of services) {
-    const file = unitFile(service.role);
-    await replaceFile(file, unitText(service));
-    // All users of the machine need to know which home is served.
-    await chmod(file, 0o644);
-  }
+  for (const service of services) await writeUnit(service.role, unitText(service));
   await systemctl('daemon-reload');
   await systemctl('enable', ...services.map(({ role }) => unitName(role)));
 }

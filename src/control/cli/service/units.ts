@@ -5,6 +5,8 @@ export type ServerRole = 'manager' | 'agent';
 /** In the order of their start: the manager can do nothing without an agent. */
 export const serverRoles: readonly ServerRole[] = ['agent', 'manager'];
 
+export type Program = readonly [node: string, file: string];
+
 export interface Service {
   readonly role: ServerRole;
   /** Directory of the home. */
@@ -76,3 +78,17 @@ WantedBy=multi-user.target
 export function homeOfUnit(text: string): string | undefined {
   return new RegExp(`^${homeKey}=(.*)$`, 'm').exec(text)?.[1];
 }
+
+const programPattern = /^ExecStart="([^"]*)" "([^"]*)"/m;
+
+/** Node.js and the file `bin/kluster` that a unit file runs; undefined if it was not written by `unitText`. */
+export function programOfUnit(text: string): Program | undefined {
+  const [node, file] = (programPattern.exec(text) ?? [])
+    .slice(1)
+    .map((written) => written.replaceAll(/([%$])\1/g, '$1'));
+  return node === undefined || file === undefined ? undefined : [node, file];
+}
+
+/** The same unit with another program. */
+export const withProgram = (text: string, program: Program): string =>
+  text.replace(programPattern, () => `ExecStart=${program.map(commandWord).join(' ')}`);

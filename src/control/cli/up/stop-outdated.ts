@@ -2,6 +2,7 @@ import { packageVersion } from '../../../base/system/package-version.ts';
 import type { Home } from '../../manager/home.ts';
 import { readLiveProcess } from '../../manager/process-file.ts';
 import type { CliContext } from '../context.ts';
+import { repairServices } from '../service/program.ts';
 import { serverRoles } from '../service/units.ts';
 import { remark } from '../terminal.ts';
 import { pidFileOf, stopServer } from './servers.ts';
@@ -11,6 +12,8 @@ import { pidFileOf, stopServer } from './servers.ts';
  * starts them again. Database servers continue to run.
  */
 export async function stopOutdated(context: CliContext, home: Home): Promise<void> {
+  // First, because a server that is stopped must be able to start again.
+  await repairServices(context, home);
   const current = packageVersion();
   for (const role of serverRoles.toReversed()) {
     const running = await readLiveProcess(pidFileOf(home, role));

@@ -2,7 +2,6 @@ import type { LogServer } from '../../../base/changes/log-stream.ts';
 import { withDeadline } from '../../../base/core/abort.ts';
 import type { AlarmType } from '../../../base/core/api/alarm-json.ts';
 import { errorText } from '../../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import { GtidSet } from '../../../base/core/gtid-set.ts';
 import { type ShardId, metadataShardId } from '../../../base/core/ids.ts';
 import { colonAddress } from '../../../base/core/model.ts';
@@ -132,7 +131,7 @@ export class BinaryLogRoom {
     );
     const directoriesOf = (server: MysqlServer): readonly Directory[] =>
       machines.get(machineKey(server)) ?? [];
-    const shards = groupBy(servers, ({ shardId }) => shardId);
+    const shards = Map.groupBy(servers, ({ shardId }) => shardId);
     for (const id of this.#shards.keys()) if (!shards.has(id)) this.#shards.delete(id);
     const dueAt = (id: ShardId): number => this.#shards.get(id)?.dueAt ?? 0;
     const chosen = new Map([

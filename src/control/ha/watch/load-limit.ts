@@ -1,4 +1,4 @@
-import { monitorEventLoopDelay, type IntervalHistogram } from 'node:perf_hooks';
+import { monitorEventLoopDelay, type ELDHistogram } from 'node:perf_hooks';
 
 /** Limits the number of parallel checks when the process is overloaded. */
 export interface LoadLimit {
@@ -24,7 +24,7 @@ export function nextShare(share: number, lagMs: number): number {
  * manager would miss answers and take healthy nodes for dead.
  */
 export class EventLoopLimit implements LoadLimit {
-  readonly #delays: IntervalHistogram = monitorEventLoopDelay({ resolution: resolutionMs });
+  readonly #delays: ELDHistogram = monitorEventLoopDelay({ resolution: resolutionMs });
   #share = 1 / 2;
   #readAt = performance.now();
 

@@ -39,7 +39,9 @@ const patienceMs = 10_000;
 /** In ms; a shorter failure is normal while agents and servers start. */
 const reportedMs = 60_000;
 
-const answers = async (session: SqlSession): Promise<void> => void (await session.query('SELECT 1'));
+const answers = async (session: SqlSession): Promise<void> => {
+  await session.query('SELECT 1');
+};
 
 /**
  * Gives each machine a certificate for its database servers, and renews it in time. When all servers of the machine

@@ -3,7 +3,6 @@ import type { ShardKind } from '../../catalog/shard-records.ts';
 import type { AgentClients } from '../../../base/client/agent-clients.ts';
 import { withDeadline } from '../../../base/core/abort.ts';
 import { errorText } from '../../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import type { ShardId, StorageNodeId } from '../../../base/core/ids.ts';
 import { isInUse, type HostPort, type Shard, type StorageNode } from '../../../base/core/model.ts';
 import { faultPointsOf, type FaultPoint } from '../../jobs/fault-points.ts';
@@ -168,7 +167,7 @@ export class ShardWatch implements ShardGate {
     // is lost.
     const unknown = shards.flatMap(({ shard }) => (this.#shards.has(shard.id) ? [] : [shard.id]));
     if (unknown.length > 0) {
-      const nodes = groupBy(await this.#kind.nodes(unknown, signal), ({ shardId }) => shardId);
+      const nodes = Map.groupBy(await this.#kind.nodes(unknown, signal), ({ shardId }) => shardId);
       for (const [id, at] of nodes) this.#addresses.put(id, at);
     }
     for (const id of this.#loop.removeOthers(new Set(shards.map(({ shard }) => shard.id)))) {

@@ -33,7 +33,9 @@ export function addDiagnosticsRoute<Services>(
   if (diagnostics === undefined) return;
   const audit: AuditLog = {
     ...log,
-    record: async (entry) => void (await within(auditMs, log.record(entry))),
+    record: async (entry) => {
+      await within(auditMs, log.record(entry));
+    },
   };
   app.get<{ Querystring: Type.Static<typeof querystring> }>(
     '/diagnostics',

@@ -11,6 +11,9 @@ type Mail = Extract<AlarmAddress, { kind: 'mail' }>;
 const timeoutMs = 10_000;
 const defaultPorts = { 'smtps:': 465, 'smtp:': 587 } as const;
 
+/** Stored addresses may have quotation marks around them, or an unclosed comment, which the library refuses. */
+const bare = (address: string): string => address.replace(/\([^)]*$/u, '').replace(/^"?([^"]*)"$/u, '$1');
+
 /** @throws KlusterError alarm_not_sent */
 export async function sendMail(
   { server, from, to }: Mail,
@@ -37,13 +40,14 @@ export async function sendMail(
     disableUrlAccess: true,
   });
   const stopListening = whenAborted(signal, () => transport.close());
+  const sender = bare(from);
   const line = alarmText(message);
   try {
     await transport.sendMail({
-      from,
-      to: [...to],
+      from: sender,
+      to: to.map(bare),
       subject: `[Kluster] ${line}`,
-      messageId: `<kluster-alarm-${String(message.id)}@${from.split('@').at(-1)?.replace('>', '') ?? 'kluster'}>`,
+      messageId: `<kluster-alarm-${String(message.id)}@${sender.split('@').at(-1)?.replace('>', '') ?? 'kluster'}>`,
       text: `${line}\n\n${message.at.toISOString()}\n${JSON.stringify(message.info, null, 2)}\n`,
     });
   } catch (error) {

@@ -1,6 +1,5 @@
 import type { Violation } from '../../../base/core/errors/kluster-error.ts';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import { parasViolation } from '../../../base/core/parameters/violation.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { KnownProxyKind } from '../../../base/engines/proxy-kinds.ts';
@@ -60,7 +59,7 @@ async function enginesOfMachines(
     ({ hostaddr, state }) => state === 'running' && (addresses ?? [hostaddr]).includes(hostaddr),
   );
   const found = await Promise.all(
-    [...groupBy(usable, ({ hostaddr }) => hostaddr)].map(async ([hostaddr, [machine]]) => {
+    [...Map.groupBy(usable, ({ hostaddr }) => hostaddr)].map(async ([hostaddr, [machine]]) => {
       if (machine === undefined) return [];
       try {
         const { engines } = await agents.of(machine).about({ deadlineMs: askMs });

@@ -1,5 +1,4 @@
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import { connectionsForFiles } from '../../../base/core/limits.ts';
 import { colonAddress } from '../../../base/core/model.ts';
 import type { ServerSizes } from '../../../base/engines/settings.ts';
@@ -59,7 +58,7 @@ export async function machineReasons(
     ...(await candidatesUnasked(services, 'computer', undefined)).candidates,
   ];
   const reasons: string[] = [];
-  for (const [hostaddr, own] of groupBy(demands, ({ change }) => change.hostaddr)) {
+  for (const [hostaddr, own] of Map.groupBy(demands, ({ change }) => change.hostaddr)) {
     const [first] = own;
     const machine = machines.find((candidate) => candidate.hostaddr === hostaddr);
     if (first === undefined || machine === undefined) continue;

@@ -1,6 +1,5 @@
 import { basename, dirname } from 'node:path';
 import type { InstanceView } from '../../../base/core/agent-protocol.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import { colonAddress, type NodeStatus } from '../../../base/core/model.ts';
 import type { AgentFacts, Facts } from './facts.ts';
 import { finding, type Finding } from './findings.ts';
@@ -111,7 +110,7 @@ function strays(facts: Facts, underWay: UnderWay): readonly Finding[] {
   return facts.agents.flatMap(({ hostaddr, answer }) => {
     const where = `machine ${hostaddr}`;
     const { directories, processes } = answer?.strays ?? { directories: [], processes: [] };
-    const byDirectory = groupBy(processes, ({ directory }) => directory);
+    const byDirectory = Map.groupBy(processes, ({ directory }) => directory);
     return [
       ...directories
         .filter((directory) => !isOwned(directory))

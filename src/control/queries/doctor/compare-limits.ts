@@ -5,7 +5,6 @@ import {
   leastStorageConnections,
 } from '../../../base/core/limits.ts';
 import { colonAddress } from '../../../base/core/model.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import type { CompFacts, Facts } from './facts.ts';
 import { finding, type Finding } from './findings.ts';
 
@@ -13,8 +12,8 @@ const outOfStep = (where: string, why: string): Finding => finding('limit_out_of
 
 /** Finds limits that are too low for the sessions that the compute nodes of a cluster accept. */
 export function compareLimits(facts: Facts, comps: readonly CompFacts[]): readonly Finding[] {
-  const shards = groupBy(facts.shards, ({ cluster }) => cluster.id);
-  return [...groupBy(comps, ({ clusterId }) => clusterId)].flatMap(([id, own]) => {
+  const shards = Map.groupBy(facts.shards, ({ cluster }) => cluster.id);
+  return [...Map.groupBy(comps, ({ clusterId }) => clusterId)].flatMap(([id, own]) => {
     const cluster = `cluster ${String(id)}`;
     const clients = own.reduce(
       (sum, { answer }) => sum + (answer?.limits ? clientsOf(answer.limits.highest) : 0),

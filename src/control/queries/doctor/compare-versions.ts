@@ -1,5 +1,4 @@
 import type { InstanceView } from '../../../base/core/agent-protocol.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import { metadataClusterId } from '../../../base/core/ids.ts';
 import { installedVersions } from '../../../base/core/versions/installed-versions.ts';
 import { installCommand, isSameSeries, versionToRun } from '../../../base/core/versions/mysql-versions.ts';
@@ -36,9 +35,11 @@ export function compareEngineVersions(facts: Facts, underWay: UnderWay): Version
   const storage = storageServers(facts, agents).filter(({ clusterId }) => !underWay.cluster(clusterId));
   const findings = storage.flatMap(missingMysql);
   const notices = [...storage.flatMap(replacedMysql), ...oldLibraries(facts, underWay)];
-  for (const [id, servers] of groupBy(storage, ({ clusterId }) => clusterId)) {
+  for (const [id, servers] of Map.groupBy(storage, ({ clusterId }) => clusterId)) {
     const where = `cluster ${String(id)}`;
-    const mixed = [...groupBy(servers, ({ shard }) => shard)].filter(([, nodes]) => hasSeveralSeries(nodes));
+    const mixed = [...Map.groupBy(servers, ({ shard }) => shard)].filter(([, nodes]) =>
+      hasSeveralSeries(nodes),
+    );
     findings.push(
       ...mixed.map(([name, nodes]) => finding('series_mixed', `${where} ${name}`, mix('MySQL', nodes))),
     );
@@ -115,7 +116,7 @@ const hasSeveralSeries = (servers: readonly Server[]): boolean =>
 /** Such as `MySQL 8.4.2 on a, b; 9.7.4 on c`. */
 function mix(title: string, servers: readonly Server[]): string {
   const sorted = servers.toSorted((a, b) => compareVersions(a.version, b.version));
-  const parts = [...groupBy(sorted, ({ version }) => version)].map(
+  const parts = [...Map.groupBy(sorted, ({ version }) => version)].map(
     ([version, some]) => `${version} on ${some.map(({ instanceId }) => instanceId).join(', ')}`,
   );
   return `${title} ${parts.join('; ')}`;

@@ -1,6 +1,5 @@
 import { isDeadlineError, withDeadline } from '../../../base/core/abort.ts';
 import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import { colonAddress } from '../../../base/core/model.ts';
 import { compareDefinitions, definedNodes } from '../../ha/observe/compare-definitions.ts';
 import type { Services } from '../../jobs/services.ts';
@@ -20,7 +19,7 @@ export async function examineDefinitions(
   const working = facts.comps
     .filter(({ answer }) => answer?.failingDefinition === null)
     .map(({ comp }) => comp);
-  const clusters = [...groupBy(working, ({ clusterId }) => clusterId)].filter(
+  const clusters = [...Map.groupBy(working, ({ clusterId }) => clusterId)].filter(
     ([id, comps]) => comps.length > 1 && !underWay.cluster(id),
   );
   const found = await mapParallel(clusters, async ([id, comps]) => {

@@ -1,5 +1,4 @@
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import type { Machine } from '../../../base/core/model.ts';
 import type { Services } from '../../jobs/services.ts';
 import type { AgentFacts } from './facts.ts';
@@ -40,7 +39,7 @@ export function gatherAgents(
   machines: readonly Machine[],
   signal: AbortSignal,
 ): Promise<readonly AgentFacts[]> {
-  const byHost = [...groupBy(machines, ({ hostaddr }) => hostaddr).values()];
+  const byHost = [...Map.groupBy(machines, ({ hostaddr }) => hostaddr).values()];
   return mapParallel(byHost, async ([first, ...others]) => {
     if (first === undefined) throw new RangeError('a host without a machine');
     return ask(services, [first, ...others], signal);

@@ -12,7 +12,6 @@ import {
   unfinishedJobs,
   type ShardColumns,
 } from '../../catalog/inspection.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import type { Shard, StorageNode } from '../../../base/core/model.ts';
 import type { CatalogFacts } from './facts.ts';
 import { blockedShards } from '../../catalog/logs/blocked-shards.ts';
@@ -31,10 +30,10 @@ export function gatherCatalog(
   return catalog.database.read(async (sql) => {
     const clusters = await catalog.clusters.list(sql);
     const complete = new Set(await completeClusters(sql));
-    const comps = groupBy(await catalog.computeNodes.list(sql), ({ clusterId }) => clusterId);
-    const proxies = groupBy(await catalog.proxies.list(sql), ({ clusterId }) => clusterId);
+    const comps = Map.groupBy(await catalog.computeNodes.list(sql), ({ clusterId }) => clusterId);
+    const proxies = Map.groupBy(await catalog.proxies.list(sql), ({ clusterId }) => clusterId);
     const states = new Map((await shardColumns(sql)).map((state) => [state.id, state]));
-    const nodes = groupBy(await catalog.storageNodes.list(sql), ({ shardId }) => shardId);
+    const nodes = Map.groupBy(await catalog.storageNodes.list(sql), ({ shardId }) => shardId);
     const shards = (await catalog.shards.list(sql)).map((shard) => ({
       shard,
       state: states.get(shard.id),

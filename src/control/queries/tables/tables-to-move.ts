@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/core/group-by.ts';
 import { nameParts } from '../../../base/core/parameters/sql-name.ts';
 import type { TableUse } from '../../../base/engines/mysql/table-use.ts';
 import type { ShardedTable } from '../../../base/engines/postgres/sharded-tables.ts';
@@ -29,7 +28,7 @@ export type GroupOf = (table: ShardedTable) => readonly ShardedTable[];
 
 /** Finds a table, and all of these tables that are linked to it by foreign keys, directly or indirectly. */
 export function groupsAmong(tables: readonly ShardedTable[]): GroupOf {
-  const byRelation = groupBy(tables, ({ relation }) => relation);
+  const byRelation = Map.groupBy(tables, ({ relation }) => relation);
   return (table) => {
     const group = new Set([table]);
     for (const { homeDatabase, linked } of group)

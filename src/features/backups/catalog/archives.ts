@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto';
 import { folderOf, metadataFolder } from '../../../base/core/backups/folders.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import type { ShardId, ClusterId } from '../../../base/core/ids.ts';
 import type { BackupStorage } from '../../../control/catalog/backups/backup-storages.ts';
 import type { Catalog } from '../../../control/catalog/catalog.ts';
@@ -44,7 +43,7 @@ interface ArchivePlace {
 export async function archivesOf(installation: Installation, sql: Sql): Promise<readonly Archive[]> {
   const { backups, backupKeys, backupStorages, shards } = installation.catalog;
   const archives = new Map<string, Archive>();
-  const shardsOf = groupBy(await shards.list(sql), ({ clusterId }) => clusterId);
+  const shardsOf = Map.groupBy(await shards.list(sql), ({ clusterId }) => clusterId);
   const storages = new Map<string, BackupStorage>();
   for (const newest of await backups.scheduled(sql)) {
     const storage = storages.get(newest.storage) ?? (await backupStorages.find(sql, newest.storage));

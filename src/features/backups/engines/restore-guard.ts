@@ -44,7 +44,9 @@ async function whenFree(
   await session.query('SET kluster.autocommit_before_ddl = off');
   const when = (error: unknown): boolean => error instanceof EngineSqlError && busy.has(error.sqlState);
   const end = performance.now() + overAllTables.timeoutMs;
-  const beforeWait = async (): Promise<void> => void (await session.query('ROLLBACK'));
+  const beforeWait = async (): Promise<void> => {
+    await session.query('ROLLBACK');
+  };
   await retry({ ...fixedDelay(1000), signal, when, beforeWait, deadline: () => end }, work);
 }
 

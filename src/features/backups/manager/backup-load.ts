@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/core/group-by.ts';
 import type { StorageNode } from '../../../base/core/model.ts';
 import { requestsWithAge } from '../../../control/catalog/jobs.ts';
 import type { Services } from '../../../control/jobs/services.ts';
@@ -40,10 +39,10 @@ export class BackupRoom {
   constructor({ nodes, running }: BackupLoad) {
     this.claims = new Set(running.filter(({ ageMs }) => ageMs < countedMs).map(({ cluster }) => cluster));
     // As `chooseSource` does, unless a replica lags.
-    const sources = [...groupBy(nodes, ({ shardId }) => shardId).values()].flatMap(
+    const sources = [...Map.groupBy(nodes, ({ shardId }) => shardId).values()].flatMap(
       (shard) => shard.findLast(({ memberState }) => memberState === 'replica') ?? shard,
     );
-    this.#sources = groupBy(sources, ({ clusterId }) => clusterId);
+    this.#sources = Map.groupBy(sources, ({ clusterId }) => clusterId);
   }
 
   /** A machine keeps one place for all that wait. Otherwise small clusters would always pass one that needs many machines. */

@@ -1,7 +1,6 @@
 import type { TableBackup } from '../../../control/catalog/backups/table-backups.ts';
 import { jobsUnderLock } from '../../../control/catalog/jobs.ts';
 import { latestTurn } from '../core/daily-window.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import { ownJob, type JobSubmission } from '../../../control/jobs/directory.ts';
 import type { Services } from '../../../control/jobs/services.ts';
 import { tableCopiesLock } from '../core/table-copy-names.ts';
@@ -26,7 +25,7 @@ export async function dueCopies(
     const now = new Date();
     const due = (await catalog.tableBackups.scheduled(sql)).filter((one) => isCopyDue(one, now));
     const submissions: JobSubmission[] = [];
-    for (const [cluster, copies] of groupBy(due, ({ clusterId }) => clusterId)) {
+    for (const [cluster, copies] of Map.groupBy(due, ({ clusterId }) => clusterId)) {
       // One job at a time: it changes which copies are due.
       if ((await jobsUnderLock(sql, tableCopiesLock(cluster))).length > 0) continue;
       const [first] = copies;

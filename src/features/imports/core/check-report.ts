@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/core/group-by.ts';
 import type { CheckReport, Finding } from './findings.ts';
 import { placementText } from './placement.ts';
 import { shownName, type PlannedTable } from './plan.ts';
@@ -33,7 +32,7 @@ export function reportOf({
     (bytes + sum(tables, 'indexBytes')) / usualBytesPerSecond,
     bytes / (bytesPerSecond ?? Infinity),
   );
-  const shown = [...groupBy(tables, ({ root }) => shownName(root))].map(([name, parts]) => ({
+  const shown = [...Map.groupBy(tables, ({ root }) => shownName(root))].map(([name, parts]) => ({
     name,
     bytes: sum(parts, 'bytes'),
     rows: sum(parts, 'rows'),

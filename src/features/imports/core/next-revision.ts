@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/core/group-by.ts';
 import { addedColumns, type Widening } from './added-columns.ts';
 import { inOrder } from './definitions.ts';
 import { digestOf, type Detail, type Entry, type Item } from './inventory.ts';
@@ -160,7 +159,7 @@ class Difference {
 
   /** ATTACH PARTITION makes the indexes and keys that the table lacks, with other names than the source has. */
   #ordered(): readonly Item[] {
-    const parts = groupBy(
+    const parts = Map.groupBy(
       this.#items.filter(({ partOf }) => partOf !== null),
       ({ on }) => on,
     );

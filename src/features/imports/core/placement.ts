@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/core/group-by.ts';
 import { nearNames } from '../../../base/core/near-names.ts';
 import { nameParts, quotedName } from '../../../base/core/parameters/sql-name.ts';
 import type { Finding, ImportChoices } from './findings.ts';
@@ -166,7 +165,7 @@ function groupsOf(tables: readonly PlannedTable[]): readonly (readonly PlannedTa
     const others = [...foreignKeys.map(({ referenced }) => referenced.oid), ...inherits];
     for (const other of others) if (leaders.has(other)) leaders.set(leaderOf(oid), leaderOf(other));
   }
-  return [...groupBy(tables, ({ oid }) => leaderOf(oid)).values()].toSorted(
+  return [...Map.groupBy(tables, ({ oid }) => leaderOf(oid)).values()].toSorted(
     (one, other) => sizeOf(other) - sizeOf(one),
   );
 }

@@ -4,7 +4,6 @@ import {
   clustersWithoutStamps,
 } from '../../../control/catalog/logs/extension-versions.ts';
 import { errorText } from '../../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import type { ClusterId } from '../../../base/core/ids.ts';
 import type { JsonObject } from '../../../base/core/json.ts';
 import type { ComputeNode } from '../../../base/core/model.ts';
@@ -91,7 +90,7 @@ export class IndexWatch {
       signal,
     );
     this.#withoutStamps = withoutStamps;
-    const clusters = groupBy(all, ({ clusterId }) => clusterId);
+    const clusters = Map.groupBy(all, ({ clusterId }) => clusterId);
     for (const gone of this.#loop.removeOthers(new Set(clusters.keys()))) this.#clusters.delete(gone);
     for (const [id, nodes] of clusters) {
       const isBusy = jobs.some((job) => copiesTablesOf(id, job) || job.locks.includes(indexLock(id)));

@@ -2,7 +2,6 @@ import { eachAtOnce } from '../../../base/core/worker-pool.ts';
 import { colonAddress, shouldRun } from '../../../base/core/model.ts';
 import type { Context } from '../../../control/missions/clusters/orders.ts';
 import type { JsonObject } from '../../../base/core/json.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import { isAway } from '../../../control/jobs/services.ts';
 import { drainedAmong } from '../../../control/missions/machine/catalog.ts';
 import { unfinishedRequests } from '../../../control/catalog/jobs.ts';
@@ -43,7 +42,7 @@ export async function drainObstacles(context: Context, fleet: Fleet, address: st
   const serves = (server: Server): boolean =>
     stays(server) && server.status === 'active' && !isAway(services.liveness, server);
   const unserved = fleet.trees.flatMap(({ cluster, comps, proxies }) =>
-    [['compute node', comps] as const, ...groupBy(proxies, ({ kind }) => kind)]
+    [['compute node', comps] as const, ...Map.groupBy(proxies, ({ kind }) => kind)]
       .filter(([, all]) => all.some((one) => isThere(one) && shouldRun(one)) && !all.some(serves))
       .map(([kind]) => `${clusterName(cluster)} would have no ${kind}`),
   );

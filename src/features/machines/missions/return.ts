@@ -1,6 +1,5 @@
 import Type from 'typebox';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import { metadataClusterId } from '../../../base/core/ids.ts';
 import { colonAddress, isInUse } from '../../../base/core/model.ts';
 import { stalledMs } from '../../../base/core/progress.ts';
@@ -92,7 +91,7 @@ async function prepareReturn({ services, signal }: Context, address: string): Pr
   const toStart = (servers: readonly Server[]): MachineServer[] =>
     servers.filter(({ instanceId }) => stopped.has(instanceId)).map((server) => machineServerOf(server));
   const { storage, comps, proxies } = serversOn(fleet, address);
-  const primariesFirst = groupBy(storage, ({ memberState }) => memberState);
+  const primariesFirst = Map.groupBy(storage, ({ memberState }) => memberState);
   // The operator who has suspended failovers wants the primary to stay.
   const mayMove = ({ shard }: FleetShard): boolean =>
     shard.acknowledgements >= shard.fullsyncLevel && suspendedUntil(suspensions, shard) === null;

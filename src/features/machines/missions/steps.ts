@@ -1,6 +1,5 @@
 import Type from 'typebox';
 import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../../base/core/group-by.ts';
 import type { JsonObject } from '../../../base/core/json.ts';
 import { stalledMs } from '../../../base/core/progress.ts';
 import { isPassingFault } from '../../../base/engines/faults.ts';
@@ -75,7 +74,10 @@ export function inLanes<Item>(
   items: readonly Item[],
   { key, title, atOnce, groupOf, stepOf }: Lanes<Item>,
 ): readonly PlanNode<Services>[] {
-  const lanes = groupBy([...[...groupBy(items, groupOf).values()].entries()], ([index]) => index % atOnce);
+  const lanes = Map.groupBy(
+    [...[...Map.groupBy(items, groupOf).values()].entries()],
+    ([index]) => index % atOnce,
+  );
   const members = [...lanes].map(([lane, groups]) =>
     serial(
       `lane_${String(lane + 1)}`,

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
 import { open, readFile, writeFile, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { ChunkReader } from '../../../../src/features/backups/vault/image/chunk-reader.ts';
 import {
@@ -77,14 +77,14 @@ test('a writer puts each chunk at its position, and leaves the gaps between them
   expect((await readFile(path)).equals(Buffer.concat(expected))).toBe(true);
 });
 
-test('a checksum depends on each bit, on the length and on the key', () => {
+test('a checksum depends on each bit, on the length and on the key', async () => {
   const key = newChecksumKey();
   const chunk = chunkAt(0);
   const known = checksumOf(chunk, key);
   expect(checksumOf(Buffer.from(chunk), key)).toBe(known);
   expect(checksumOf(chunk, newChecksumKey())).not.toBe(known);
   expect(checksumOf(Buffer.from([1, 0]), key)).not.toBe(checksumOf(Buffer.from([1]), key));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(chunkBytes - 1), fc.nat(7), (position, bit) => {
       const changed = Buffer.from(chunk);
       changed.writeUInt8(chunk.readUInt8(position) ^ (1 << bit), position);

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LogReader, type LoggedTransaction } from '../../../../src/base/core/binary-log/log-reader.ts';
 import { previousGtidsEvent } from '../../../../src/base/core/binary-log/previous-gtids.ts';
@@ -103,9 +103,9 @@ describe('a binary log', () => {
     }
   });
 
-  it('reads the same in pieces of any size', () => {
+  it('reads the same in pieces of any size', async () => {
     const whole = read(mixed).found;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.nat(mixed.length), { maxLength: 60 }), (pieces) => {
         expect(read(mixed, pieces).found).toEqual(whole);
       }),
@@ -113,9 +113,9 @@ describe('a binary log', () => {
     expect(read(mixed, Array.from(mixed.keys())).found).toEqual(whole);
   });
 
-  it('ends with its last complete transaction, wherever it is truncated', () => {
+  it('ends with its last complete transaction, wherever it is truncated', async () => {
     const whole = read(mixed).found;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(mixed.length), (end) => {
         const { reader, found } = read(mixed.subarray(0, end));
         const expected = whole.filter(({ offset, length }) => offset + length <= end);

@@ -117,7 +117,7 @@ export const valueOptions = {
 } as const;
 
 /** One object for all connections, because the driver creates a TLS context for each new object. */
-const anyServer = { rejectUnauthorized: false };
+export const anyServer = { rejectUnauthorized: false };
 
 /** Ends the socket with an error unless it is connected in time. */
 function limitConnecting(socket: Socket, milliseconds: number): void {

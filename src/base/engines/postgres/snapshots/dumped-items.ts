@@ -1,5 +1,4 @@
 import type { SnapshotItem } from '../../../core/definition-snapshot.ts';
-import { groupBy } from '../../../core/group-by.ts';
 import { textOf, textOrNull, type SqlRow } from '../../sql.ts';
 import { quoteIdentifier, quoteText } from '../quote.ts';
 import type { DumpedObject } from './archive.ts';
@@ -121,7 +120,7 @@ export async function dumpedItems(
   const paths = new Map(
     (await query(selectPaths)).map((row) => [textOf(row, 'address'), textOf(row, 'source')]),
   );
-  const corrections = groupBy(await query(selectCorrections), (row) => textOf(row, 'address'));
+  const corrections = Map.groupBy(await query(selectCorrections), (row) => textOf(row, 'address'));
   const placed = (item: SnapshotItem, oid: string): SnapshotItem => ({
     ...item,
     shard: shards.get(oid) ?? item.shard,

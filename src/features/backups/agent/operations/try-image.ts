@@ -23,7 +23,6 @@ import { replayArchive } from './replay-archive.ts';
 import { requireRoom } from './require-room.ts';
 import { stalledMs } from '../../../../base/core/progress.ts';
 import { chunks } from '../../../../base/core/worker-pool.ts';
-import { groupBy } from '../../../../base/core/group-by.ts';
 
 /** In MB; reserved for logs and for the other servers of the machine. */
 const spareMb = 2048;
@@ -106,7 +105,7 @@ async function checkTables(
       timeoutMs: stalledMs,
     });
     // The warnings before an error name the index.
-    for (const [name, own] of groupBy(rows, (row) => textOf(row, 'Table')))
+    for (const [name, own] of Map.groupBy(rows, (row) => textOf(row, 'Table')))
       if (own.some((row) => textOf(row, 'Msg_type') === 'error'))
         broken.push(`${name}: ${own.map((row) => textOf(row, 'Msg_text')).join(', ')}`);
   }

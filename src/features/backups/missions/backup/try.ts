@@ -23,7 +23,6 @@ import type { Context } from '../../../../control/missions/clusters/orders.ts';
 import { sealedPlace } from './place.ts';
 import { parasError } from '../../../../base/core/parameters/violation.ts';
 import { stalledMs } from '../../../../base/core/progress.ts';
-import { groupBy } from '../../../../base/core/group-by.ts';
 
 const prepared = Type.Object({
   clusterId: Type.Integer(),
@@ -160,7 +159,7 @@ function pathOf(decided: Prepared, image: BackupImage): string {
 function trySteps(decided: Prepared): readonly PlanNode<Services>[] {
   const stepsOf = (images: readonly BackupImage[]) => images.map((image) => tryStep(decided, image));
   if (decided.machines === undefined) return stepsOf(decided.images);
-  const groups = [...groupBy(decided.images, (image) => machineOf(decided, image))];
+  const groups = [...Map.groupBy(decided.images, (image) => machineOf(decided, image))];
   return [
     parallel(
       'test',

@@ -2,7 +2,6 @@ import Type from 'typebox';
 import { newBackupKey } from '../../../../control/catalog/backups/backup-keys.ts';
 import type { Backup } from '../../../../control/catalog/backups/backups.ts';
 import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../../../base/core/group-by.ts';
 import { clusterId } from '../../../../base/core/ids.ts';
 import { flag, identifier } from '../../../../base/core/parameters/fields.ts';
 import { backupLock } from '../../../../base/core/backups/lock.ts';
@@ -105,7 +104,7 @@ function tellStep({ cluster_id: id }: UpdateEncryptionParas): Step<Services> {
     async run(context) {
       const { database, backups } = context.services.catalog;
       const known = await database.read((sql) => backups.list(sql, id), context.signal);
-      for (const [storage, stored] of groupBy(known, (backup) => backup.storage)) {
+      for (const [storage, stored] of Map.groupBy(known, (backup) => backup.storage)) {
         const passOver = (why: string): Promise<void> =>
           context.note(
             `the backups in ${storage} keep their former key: ${why}. Repeat this job when the storage works`,

@@ -5,7 +5,6 @@ import { shardImages, type BackupImage } from '../../../../base/core/backups/des
 import { parseTables, tablesRule, tablesText } from '../../../../base/core/parameters/table-name.ts';
 import { restoreTimeText } from '../../../../base/core/backups/restore-time.ts';
 import { KlusterError, violationsError } from '../../../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../../../base/core/group-by.ts';
 import { clusterId } from '../../../../base/core/ids.ts';
 import { isJsonObject, type JsonObject } from '../../../../base/core/json.ts';
 import { parseTime, zoneHint } from '../../../../base/core/parameters/time.ts';
@@ -130,7 +129,7 @@ async function decide(services: Services, paras: LogicalRestoreParas): Promise<L
   const [sourceShards = []] = wanted
     .map(({ micros }) => imagesAt(micros).map(({ shardId }) => shardId))
     .toSorted((left, right) => right.length - left.length);
-  const moments = [...groupBy(wanted, ({ time }) => time)].map(([time, items]) => {
+  const moments = [...Map.groupBy(wanted, ({ time }) => time)].map(([time, items]) => {
     const images = items.slice(0, 1).flatMap(({ micros }) => imagesAt(micros));
     const total = images.reduce((sum, { bytes }) => sum + bytes, 0);
     return {

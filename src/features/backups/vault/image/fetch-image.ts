@@ -1,7 +1,6 @@
 import { mkdir, open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../../../base/core/group-by.ts';
 import { WorkerPool } from '../../../../base/core/worker-pool.ts';
 import { freeBuffer } from '../../../../base/vault/free-buffer.ts';
 import { checksumOf, chunkBytes, type IndexPart } from './format.ts';
@@ -47,7 +46,7 @@ export async function fetchImage(place: ImagePlace, order: FetchOrder, signal: A
     await writers.each(chunksByPack(part), async (writer, [name, chunks]) => {
       signal.throwIfAborted();
       const fetched = { name, pack: await store.pack(name, signal) };
-      for (const [path, own] of groupBy(chunks, (chunk) => chunk.path)) {
+      for (const [path, own] of Map.groupBy(chunks, (chunk) => chunk.path)) {
         const placed = own.map((chunk) => checkedChunk(place, fetched, chunk));
         await writer.write(join(order.directory, path), placed);
       }

@@ -1,6 +1,5 @@
 import { Compile } from 'typebox/compile';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../../../base/core/group-by.ts';
 import { matching, readListed } from '../read-listed.ts';
 import {
   getSealed,
@@ -91,7 +90,7 @@ export class ImageStore {
   /** Whether an interrupted storing has left objects behind. */
   async hasIncomplete(signal: AbortSignal): Promise<boolean> {
     const objects = await this.#place.vault.list(`${this.#place.folder}/images`, signal);
-    const images = groupBy(objects, ({ name }) => imageOf(name));
+    const images = Map.groupBy(objects, ({ name }) => imageOf(name));
     return [...images.values()].some((own) => !own.some(({ name }) => name.endsWith('/manifest')));
   }
 

@@ -1,5 +1,4 @@
 import type { LogHead } from '../../../../base/core/binary-log/log-reader.ts';
-import { groupBy } from '../../../../base/core/group-by.ts';
 import { GtidSet } from '../../../../base/core/gtid-set.ts';
 import type { LogPiece } from './log-piece.ts';
 
@@ -40,7 +39,7 @@ const bySize = (a: LogPiece, b: LogPiece): number => a.start - b.start || b.end 
  * had deleted the replaced pieces, or if two processes stored the same log.
  */
 export function logsOfPieces(pieces: readonly LogPiece[]): readonly ArchivedLog[] {
-  const logs = groupBy(pieces, logKey).values();
+  const logs = Map.groupBy(pieces, logKey).values();
   return [...logs].flatMap(logOf).toSorted((a, b) => a.number - b.number || a.createdAt - b.createdAt);
 }
 
@@ -72,7 +71,7 @@ function withoutHoles(sorted: readonly LogPiece[]): readonly LogPiece[] {
 
 /** Pieces that are completely contained in a larger one. */
 export function replacedPieces(pieces: readonly LogPiece[]): readonly LogPiece[] {
-  return [...groupBy(pieces, logKey).values()].flatMap((ofLog) => {
+  return [...Map.groupBy(pieces, logKey).values()].flatMap((ofLog) => {
     let reached = 0;
     return ofLog.toSorted(bySize).filter(({ end }) => {
       if (end <= reached) return true;

@@ -1,5 +1,4 @@
 import { GtidSet } from '../../../../base/core/gtid-set.ts';
-import { groupBy } from '../../../../base/core/group-by.ts';
 import type { LogInHistory } from './archived-log.ts';
 
 /**
@@ -29,7 +28,7 @@ export function withWholeHeads(logs: readonly LogInHistory[], image: GtidSet): r
   const ancestors = image.subtract(image.ofSourcesIn(logged));
   const known = logged.union(image);
   const cloned = new Map(
-    [...groupBy(partial, ({ server }) => server)].map(([server, own]) => [
+    [...Map.groupBy(partial, ({ server }) => server)].map(([server, own]) => [
       server,
       ancestors.union(clonedOf(own, logs, known)),
     ]),

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../../base/core/group-by.ts';
 import { keyText } from '../../../../base/changes/rows/changed-keys.ts';
 import { bytesOfRows } from '../../../../base/changes/pipeline/batch-size.ts';
 import type { ChangedKey, ChangedKeys, KeyWithOld } from '../../engines/postgres/way-back/changed-keys.ts';
@@ -26,7 +25,7 @@ const keysAtOnce = { single: 1000, several: 200 } as const;
 
 /** Keys whose rows fit into memory: hidden numbers of one part, or primary keys of one table with any of its parts. */
 function* piecesOf(keys: readonly ChangedKey[]): Generator<readonly [Part, readonly ChangedKey[]]> {
-  for (const own of groupBy(keys, ({ part }) => (part.isNumbered ? part : part.old)).values()) {
+  for (const own of Map.groupBy(keys, ({ part }) => (part.isNumbered ? part : part.old)).values()) {
     let [start, bytes] = [0, 0];
     for (const [index, { part, bytes: size }] of own.entries()) {
       const most = part.key.length === 1 ? keysAtOnce.single : keysAtOnce.several;
@@ -75,7 +74,7 @@ class Outbox {
 
   async flush(): Promise<void> {
     const { net, keys } = this.#staging;
-    for (const [table, rows] of groupBy(this.#rows, ({ part }) => part.old)) await net.add(table, rows);
+    for (const [table, rows] of Map.groupBy(this.#rows, ({ part }) => part.old)) await net.add(table, rows);
     if (this.#carried.length > 0) await keys.carry(this.#carried);
     [this.#rows, this.#carried, this.#bytes] = [[], [], 0];
   }

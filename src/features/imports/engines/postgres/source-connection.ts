@@ -125,6 +125,7 @@ async function connectOnce(
 const lacksTls = ({ message }: EngineSqlError): boolean =>
   message.endsWith('does not support SSL connections');
 const isBadCertificate = ({ symbol = '' }: EngineSqlError): boolean => /CERT|SIGNATURE|ISSUER/u.test(symbol);
+const hasWeakKey = ({ message }: EngineSqlError): boolean => message.includes('key too weak');
 const lacksPassword = ({ message }: EngineSqlError): boolean =>
   /password must be a|empty password returned/u.test(message);
 
@@ -132,6 +133,7 @@ function explained(error: EngineSqlError): KlusterError {
   const refused = (advice = ''): KlusterError =>
     new KlusterError('import_source_refused', `${error.message}${advice}`);
   if (lacksPassword(error)) return refused('. It asks for a password: name a file with --password-file');
+  if (hasWeakKey(error)) return refused('. Give it a certificate with a key of at least 2048 bits');
   if (isBadCertificate(error)) return refused('. Name the certificate of its CA with --ssl-ca-file');
   // Classes 08, 53 and 57: the server is starting, stopping or full.
   if (lacksTls(error) || /^(?!08|53|57)./u.test(error.sqlState ?? '')) return refused();

@@ -1,5 +1,4 @@
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../../../base/core/group-by.ts';
 import type { ComputeNode } from '../../../../base/core/model.ts';
 import { withPostgres } from '../../../../base/engines/postgres/connection.ts';
 import {
@@ -39,7 +38,7 @@ export function rerouteEntries({
   tables,
   target,
 }: ExpandPrepared): readonly { database: string; source: string }[] {
-  return [...groupBy(tables, ({ homeDatabase }) => homeDatabase)].map(([database, found]) => ({
+  return [...Map.groupBy(tables, ({ homeDatabase }) => homeDatabase)].map(([database, found]) => ({
     database,
     source: rerouteStatement(found, target),
   }));

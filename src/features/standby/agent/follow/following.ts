@@ -6,7 +6,7 @@ import { isEmpty } from '../../core/follow/cut.ts';
 import type { FollowerFacts, Orders } from '../../core/follow/protocol.ts';
 import { chooseRound } from '../../core/follow/round.ts';
 import { SequenceSpans, type SequenceSpan } from '../../core/metadata-log.ts';
-import type { StandbyCommit } from '../../engines/mysql/follow/standby-commit.ts';
+import { onEach, type StandbyCommit } from '../../engines/mysql/follow/standby-commit.ts';
 import type { SharedState } from '../../engines/mysql/position.ts';
 import { fillBacklog, lastTimeOf, type Log, type Logs } from './logs.ts';
 import { Membership, type Members } from './membership.ts';
@@ -148,7 +148,7 @@ export class Following {
     } finally {
       await stopReceiving();
       receiving.release();
-      for (const { spool } of logs.all) await spool.close();
+      await onEach(logs.all, ({ spool }) => spool.close());
     }
   }
 

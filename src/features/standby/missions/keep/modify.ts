@@ -131,8 +131,10 @@ export const modifyRcr = defineMission<Services>()({
           if (!isTold)
             await context.note('the follower does not answer now: it gets the change when it does');
           // The watch repeats it. A standby must be able to stop while its peer is lost.
-          if (side.watchErrors['peers'] === undefined)
-            await Promise.allSettled([greet(context, await sideNow(context, cluster))]);
+          if (side.watchErrors['peers'] === undefined) {
+            const present = await sideNow(context, cluster);
+            await Promise.allSettled([greet(context, present)]);
+          }
           return null;
         },
       },

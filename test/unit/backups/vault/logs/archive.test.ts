@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as pause } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { EventCutter } from '../../../../../src/base/core/binary-log/event-cutter.ts';
 import { LogReader } from '../../../../../src/base/core/binary-log/log-reader.ts';

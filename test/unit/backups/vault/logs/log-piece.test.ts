@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { GtidSet } from '../../../../../src/base/core/gtid-set.ts';
 import {
@@ -33,9 +33,9 @@ function stored(sizes: readonly number[]) {
   return { pieces, written };
 }
 
-it('keeps few pieces of a log, and rewrites each byte only a few times', () => {
+it('keeps few pieces of a log, and rewrites each byte only a few times', async () => {
   const size = fc.oneof(fc.integer({ min: 100, max: 5000 }), fc.integer({ min: 100, max: largest }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(size, { minLength: 1, maxLength: 300, size: 'max' }), (sizes) => {
       const { pieces, written } = stored(sizes);
       const total = sizes.reduce((sum, one) => sum + one, 0);

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../../../base/core/group-by.ts';
 import type { Finding } from '../../../core/findings.ts';
 import type { SourceDefinitions } from '../definitions/read-source.ts';
 import { maintainVersion } from '../definitions/rights.ts';
@@ -78,7 +77,7 @@ function ofMemberships({ roles }: SourceDefinitions, target: TargetRoles): reado
     object: 'memberships',
     advice: 'Check whether applications rely on them.',
   } as const;
-  const groups = groupBy(roles.memberships, (membership) => membershipObstacle(membership, target));
+  const groups = Map.groupBy(roles.memberships, (membership) => membershipObstacle(membership, target));
   return [...groups].flatMap(([obstacle, some]) =>
     obstacle === null
       ? about(some.filter((one) => losesOptions(one, target)).map(shown), {

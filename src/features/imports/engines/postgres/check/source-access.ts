@@ -1,6 +1,5 @@
 import Type, { type Static } from 'typebox';
 import { KlusterError } from '../../../../../base/core/errors/kluster-error.ts';
-import { groupBy } from '../../../../../base/core/group-by.ts';
 import { EngineSqlError } from '../../../../../base/engines/sql-error.ts';
 import type { SqlSession } from '../../../../../base/engines/sql.ts';
 import { someNames } from '../../../core/definitions.ts';
@@ -217,7 +216,7 @@ export async function rightFindings(
 ): Promise<{ readonly findings: readonly Finding[]; readonly closed: ReadonlySet<number> }> {
   const oids = [...tables, ...partitionedTables, ...sequences].map(({ oid }) => oid);
   const rows = await typedRows(source, Lack, lacks, [JSON.stringify(oids)]);
-  const groups = groupBy(rows, ({ lack, subject }) => `${lack} ${subject}`);
+  const groups = Map.groupBy(rows, ({ lack, subject }) => `${lack} ${subject}`);
   const findings = [...groups.values()].flatMap((group): readonly Finding[] => {
     const [first] = group;
     if (first === undefined) return [];

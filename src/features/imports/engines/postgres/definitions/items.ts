@@ -1,4 +1,3 @@
-import { groupBy } from '../../../../../base/core/group-by.ts';
 import { quoteText } from '../../../../../base/engines/postgres/quote.ts';
 import { idOf, type Definition } from '../../../core/definitions.ts';
 import { digestOf, type Detail, type Item, type ItemColumn } from '../../../core/inventory.ts';
@@ -28,7 +27,7 @@ function tiedToCheck(detail: Detail, shape: TableShape, { ancestors }: Family): 
 }
 
 function nullableInChildren(tables: readonly TableShape[]): (table: TableShape) => readonly string[] {
-  const children = groupBy(
+  const children = Map.groupBy(
     tables.flatMap((child) => child.parents.map((parent) => ({ parent, child }))),
     ({ parent }) => parent,
   );
@@ -172,8 +171,8 @@ export function itemsOf(definitions: readonly Definition[], context: ItemContext
 }
 
 function commonDetails(catalogs: SourceCatalogs): (definition: Definition) => readonly Detail[] {
-  const comments = groupBy(catalogs.comments, ({ id }) => id);
-  const granted = groupBy(catalogs.rights, ({ id }) => id);
+  const comments = Map.groupBy(catalogs.comments, ({ id }) => id);
+  const granted = Map.groupBy(catalogs.rights, ({ id }) => id);
   return ({ name, ids, rights }) => {
     const details = ids
       .flatMap((id) => comments.get(id) ?? [])

@@ -1,5 +1,4 @@
 import Type, { type Static } from 'typebox';
-import { groupBy } from '../../../../../base/core/group-by.ts';
 import { quoteIdentifier } from '../../../../../base/engines/postgres/quote.ts';
 import type { SqlSession } from '../../../../../base/engines/sql.ts';
 import { idOf, inOrder, type Definition } from '../../../core/definitions.ts';
@@ -199,12 +198,12 @@ function completed(
     const whole = wholes.get(id);
     return created.has(id) || whole === undefined || steps === 0 ? id : wholeOf(whole, steps - 1);
   };
-  const needs = groupBy(
+  const needs = Map.groupBy(
     read.dependencies.filter(({ id, isPart }) => !isPart && (created.has(id) || isViewRule(id, wholes))),
     ({ id }) => wholeOf(id),
   );
-  const comments = groupBy(read.comments, ({ id }) => id);
-  const rights = groupBy(read.rights, ({ id }) => id);
+  const comments = Map.groupBy(read.comments, ({ id }) => id);
+  const rights = Map.groupBy(read.rights, ({ id }) => id);
   const commentsOf = ({ ids }: Bare): readonly string[] =>
     ids.flatMap((id) => comments.get(id) ?? []).map(({ text }) => text);
   return bare.map((one) => ({

@@ -1,5 +1,4 @@
 import Type, { type Static } from 'typebox';
-import { groupBy } from '../../../../../base/core/group-by.ts';
 import { quoteIdentifier } from '../../../../../base/engines/postgres/quote.ts';
 import { inUserSchema } from './catalog-query.ts';
 
@@ -93,7 +92,7 @@ export function grantStatements(
   const known = grants.filter(
     ({ privilege }) => privilege !== 'MAINTAIN' || targetVersion >= maintainVersion,
   );
-  const groups = groupBy(known, ({ grantee, isGrantable }) => {
+  const groups = Map.groupBy(known, ({ grantee, isGrantable }) => {
     const role = grantee === null ? 'PUBLIC' : quoteIdentifier(grantee);
     return isGrantable ? `${role} WITH GRANT OPTION` : role;
   });

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { groupBy } from '../../../../../base/core/group-by.ts';
 import { textArray } from '../../../../../base/engines/postgres/text-array.ts';
 import { numberOf, textOf, type SqlSession } from '../../../../../base/engines/sql.ts';
 import { keyText, type RowKey } from '../../../../../base/changes/rows/changed-keys.ts';
@@ -55,7 +54,7 @@ export class ChangedKeys {
   constructor(source: SqlSession, name: string, parts: readonly Part[]) {
     this.#source = source;
     this.#carried = `${schemaOf(name)}.carried`;
-    this.#parts = groupBy(parts, ({ old }) => old.oid);
+    this.#parts = Map.groupBy(parts, ({ old }) => old.oid);
     const numbered = new Set(parts.filter(({ isNumbered }) => isNumbered).map(({ old }) => old.oid));
     this.#numbered = `ARRAY[${[...numbered].join(', ')}]::oid[]`;
   }

@@ -44,8 +44,9 @@ export async function replayDefinition(
       // It may have been dropped by another session, or by this statement. A statement that needs it fails.
       if (!(error instanceof EngineSqlError && error.errno === noDatabase)) throw error;
     });
+  // The driver also looks for `character_set_client =` in the text, and would convert because of it. The quotes hide it.
   const assignments = Object.entries({ ...usualSettings, ...settings }).map(
-    ([name, value]) => `${name} = ${literal(value)}`,
+    ([name, value]) => `${quoteIdentifier(name)} = ${literal(value)}`,
   );
   await session.query(`SET SESSION ${assignments.join(', ')}`);
   // The driver sends only UTF-8.
