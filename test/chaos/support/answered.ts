@@ -2,10 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
 
 const pauseMs = 100;
-/** Errors of a manager that is stopped or busy, or whose metadata server does not answer. */
+/** Errors of a manager that is stopped or busy, or whose metadata server or etcd does not answer. */
 const passing: ReadonlySet<string> = new Set([
   'manager_unreachable',
   'not_leader',
+  'managers_unavailable',
   'metadata',
   'step_deadline',
 ]);
