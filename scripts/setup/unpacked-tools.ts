@@ -13,13 +13,13 @@ const networkAdvice = 'Check the network and the package sources of this machine
  */
 const fetchers = {
   sshd: unpackSshd,
-  hadoop: copyHadoop,
+  'hadoop-3.5': copyHadoop,
   prometheus: unpackPrometheus,
   haproxy: unpackHaproxy,
 } as const;
 
 export type UnpackedTool = keyof typeof fetchers;
-export const unpackedTools: readonly UnpackedTool[] = ['sshd', 'hadoop', 'prometheus', 'haproxy'];
+export const unpackedTools: readonly UnpackedTool[] = ['sshd', 'hadoop-3.5', 'prometheus', 'haproxy'];
 
 /** The directory of a tool; it exists only when the tool is complete. */
 const placeOf = (tool: UnpackedTool): string => join(enginesDirectory(), 'test-tools', tool);

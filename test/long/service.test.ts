@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { StatusJson } from '../../src/base/core/api/rest-types.ts';
 import { machineKeys } from '../../src/base/core/trust/machine-keys.ts';
 import { packageRoot } from '../../src/base/system/package-root.ts';
+import { withProgram } from '../../src/control/cli/service/units.ts';
 import { ensureHome, homeAt } from '../../src/control/manager/home.ts';
 import { storeMachineKeys } from '../../src/control/manager/secrets.ts';
 import { BootedMachine, canBoot } from '../support/machines/booted-machine.ts';
@@ -74,15 +75,19 @@ describe.skipIf(!(await canBoot()))('kluster service', () => {
 
   test('upgrade gives the services a Node.js that can run the new version', async () => {
     const before = await databases();
-    const files = services.map((name) => join(units, `${name}.service`));
-    for (const file of files)
-      await writeFile(file, (await readFile(file, 'utf8')).replace(process.execPath, '/usr/bin/false'));
+    const [agent = '', manager = ''] = services.map((name) => join(units, `${name}.service`));
+    const texts = () => Promise.all([agent, manager].map((file) => readFile(file, 'utf8')));
+    const [agentText = '', managerText = ''] = await texts();
+    // One Node.js is gone. The other one runs only the old package, which is in another place.
+    const oldNode = join(units, 'old-node');
+    await writeFile(oldNode, '#!/bin/sh\ntest "$1" = /old/package\n', { mode: 0o755 });
+    await writeFile(agent, withProgram(agentText, ['/no/node', join(packageRoot(), 'bin/kluster')]));
+    await writeFile(manager, withProgram(managerText, [oldNode, '/old/package']));
     await machine.run('systemctl', 'daemon-reload');
     await kluster('upgrade');
+    expect(await texts()).toEqual([agentText, managerText]);
     await machine.run('systemctl', 'restart', ...services);
     await expect.poll(databases, patient).toEqual(before);
-    for (const file of files)
-      expect(await readFile(file, 'utf8')).toContain(`ExecStart="${process.execPath}"`);
   });
 
   test('remove leaves the database servers alone, and purge leaves no services', async () => {

@@ -3,6 +3,7 @@
  * collections.
  *
  * The caller must own the whole memory, and nothing may still read or write it. A part of other memory is left as it is.
+ * It must not be one of `alignedBuffers`.
  */
 export function freeBuffer({ buffer, byteOffset }: Buffer): void {
   // Small buffers share the memory of a pool.

@@ -13,14 +13,18 @@ const stopSignals = ['SIGTERM', 'SIGINT'] as const;
  * A second signal ends the process at once, in case closing hangs.
  */
 export async function serveUntilSignal(start: () => Promise<RunningServer>): Promise<void> {
-  const { promise: signalled, resolve: stop } = Promise.withResolvers<NodeJS.Signals>();
-  for (const name of stopSignals) process.once(name, stop);
+  const { promise: signalled, resolve } = Promise.withResolvers<null>();
+  const stop = (): void => {
+    for (const name of stopSignals) process.off(name, stop);
+    resolve(null);
+  };
+  for (const name of stopSignals) process.on(name, stop);
   try {
     const server = await start();
     await signalled;
     await server.close();
   } finally {
-    for (const name of stopSignals) process.off(name, stop);
+    stop();
   }
 }
 

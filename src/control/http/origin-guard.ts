@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
 import { KlusterError } from '../../base/core/errors/kluster-error.ts';
+import { asciiNames } from './ascii-names.ts';
 import { hostName } from '../../base/core/url-host.ts';
 
 interface GuardOptions {
@@ -26,7 +27,8 @@ function isFromOtherPort({ host = '', 'sec-fetch-site': site }: IncomingHttpHead
  * configured name.
  */
 export function originGuard(options: GuardOptions): (headers: IncomingHttpHeaders) => void {
-  const names = new Set(['localhost', ...options.names.map((name) => name.toLowerCase())]);
+  const configured = asciiNames(options.names).map((name) => name.toLowerCase());
+  const names = new Set(['localhost', ...configured]);
   return (headers) => {
     const { host, origin } = headers;
     if (options.checkHost && host !== undefined) {
@@ -42,9 +44,7 @@ export function originGuard(options: GuardOptions): (headers: IncomingHttpHeader
     const allowed = URL.canParse(origin) ? new URL(origin) : undefined;
     const same = allowed !== undefined && allowed.host === (host ?? '').toLowerCase();
     const named =
-      allowed !== undefined &&
-      options.names.some((name) => name.toLowerCase() === allowed.hostname) &&
-      !isFromOtherPort(headers, allowed);
+      allowed !== undefined && configured.includes(allowed.hostname) && !isFromOtherPort(headers, allowed);
     if (!same && !named) {
       throw new KlusterError(
         'forbidden_origin',

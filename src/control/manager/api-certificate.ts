@@ -1,10 +1,10 @@
 import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { createSecureContext, type SecureContext } from 'node:tls';
-import { domainToASCII } from 'node:url';
 import type { Logger } from 'pino';
 import { errorText, KlusterError } from '../../base/core/errors/kluster-error.ts';
 import { savedText } from '../../base/core/saved-text.ts';
+import { asciiNames } from '../http/ascii-names.ts';
 import type { ServerCertificate } from '../http/options.ts';
 import { startPeriodic, type Periodic } from '../../base/system/periodic.ts';
 import { ensureApiCertificate } from '../leadership/own-certificate.ts';
@@ -20,14 +20,15 @@ interface CertificateText {
 
 /** The names and addresses of the API. Browsers and Prometheus refuse a certificate without the one that they use. */
 const ownNames = ({ hostaddr, bind, names = [] }: HomeConfig): readonly string[] => [
-  ...new Set([
-    hostaddr,
-    ...(['0.0.0.0', '::'].includes(bind) ? [] : [bind]),
-    'localhost',
-    '127.0.0.1',
-    // A certificate has only ASCII names.
-    ...names.map((name) => (/\P{ASCII}/u.test(name) ? domainToASCII(name) : name)),
-  ]),
+  ...new Set(
+    asciiNames([
+      hostaddr,
+      ...(['0.0.0.0', '::'].includes(bind) ? [] : [bind]),
+      'localhost',
+      '127.0.0.1',
+      ...names,
+    ]),
+  ),
 ];
 
 async function readText(home: Home, config: HomeConfig): Promise<CertificateText | undefined> {

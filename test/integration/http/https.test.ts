@@ -198,7 +198,7 @@ it('takes a renewed certificate without a restart, and keeps the old one while t
 it('an international name gets into the own certificate in its ASCII form', async () => {
   const other = homeAt(await scratchDirectory());
   await ensureHome(other);
-  const options = { home: other, config: { ...config, names: ['bücher.example'] }, logger };
+  const options = { home: other, config: { ...config, names: ['bücher.example', 'bü cher'] }, logger };
   const present = async (): Promise<X509Certificate> => {
     await ApiCertificate.open(options);
     const names = [hostaddr, 'localhost', '127.0.0.1', 'xn--bcher-kva.example'];

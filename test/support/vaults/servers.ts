@@ -117,7 +117,7 @@ function sshdParts(tool: string): Readonly<Record<string, string>> {
 
 export async function startHdfs({ hostaddr, port }: Where): Promise<VaultServer<HdfsAddress>> {
   const program = join(packageRoot(), 'test/support/vaults/SmallHdfs.java');
-  const libraries = join(await unpackedToolDirectory('hadoop'), '*');
+  const libraries = join(await unpackedToolDirectory('hadoop-3.5'), '*');
   const directory = await scratchDirectory();
   const small = ['-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
   // Java ignores TMPDIR, and a killed server would leave its files.

@@ -97,7 +97,7 @@ describe('wrong tokens', () => {
 });
 
 describe('web pages', () => {
-  const guard = originGuard({ names: ['kluster.example.com'], checkHost: true });
+  const guard = originGuard({ names: ['kluster.example.com', 'Bücher.example'], checkHost: true });
 
   it.each([
     [{}],
@@ -106,6 +106,7 @@ describe('web pages', () => {
     [{ host: 'LOCALHOST' }],
     [{ host: '[::1]:35001' }],
     [{ host: 'kluster.example.com:35001' }],
+    [{ host: 'xn--bcher-kva.example:35001', origin: 'https://xn--bcher-kva.example' }],
     [{ host: '127.0.0.1:35001', origin: 'http://127.0.0.1:35001' }],
     [{ host: '127.0.0.1:35001', origin: 'https://kluster.example.com' }],
     [{ host: 'kluster.example.com:35001', origin: 'https://kluster.example.com' }],

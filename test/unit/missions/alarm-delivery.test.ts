@@ -117,7 +117,7 @@ describe('the secrets of a target', () => {
     expect(other.said).toEqual([]);
   });
 
-  test.each([`"${to}"`, `${to}(ops`])('%s is a sender and a receiver', async (given) => {
+  test.each([`"${to}"`, `"${to}`, `${to}"`, `${to}(ops`])('%s is a sender and a receiver', async (given) => {
     const { url, said } = await started(startMailServer);
     await sendMail(
       { kind: 'mail', server: url, from: given, to: [given] },

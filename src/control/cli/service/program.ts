@@ -28,23 +28,31 @@ export async function requireSafe(paths: readonly string[]): Promise<void> {
 }
 
 /**
- * Lets the services run this program if their own no longer starts. A new version may need a newer Node.js, which is often
- * installed in another place than the old one.
+ * Lets the services run this program if their own no longer starts, or if their Node.js is too old for it. A newer Node.js is
+ * often installed in another place than the old one, and its npm puts the package in another place too.
  */
 export async function repairServices(context: CliContext, home: Home): Promise<void> {
   for (const role of serverRoles) {
     const text = (await isService(home, role)) ? await readUnit(role) : undefined;
-    const present = programOfUnit(text ?? '');
-    if (text === undefined || present === undefined) continue;
-    const own = await ownProgram(context);
-    if (isDeepStrictEqual(present, own) || (await starts(present))) continue;
+    if (text === undefined) continue;
+    const [present, own] = [programOfUnit(text), await ownProgram(context)];
+    if (present === undefined) {
+      remark(
+        context.terminal,
+        `the command of ${unitName(role)} was edited: check that it runs ${own.join(' ')}`,
+      );
+      continue;
+    }
+    if (isDeepStrictEqual(present, own)) continue;
+    if ((await starts(present)) && (await starts([present[0], own[1]]))) continue;
     await requireSafe(own);
     await writeUnit(role, withProgram(text, own));
-    await systemctl('daemon-reload');
-    remark(
-      context.terminal,
-      `${present.join(' ')} does not start, so ${unitName(role)} now runs ${own.join(' ')}`,
-    );
+    await systemctl('daemon-reload').catch(async (error: unknown) => {
+      // Otherwise the next attempt would find nothing to do.
+      await writeUnit(role, text);
+      throw error;
+    });
+    remark(context.terminal, `${unitName(role)} now runs ${own.join(' ')} instead of ${present.join(' ')}`);
   }
 }
 

@@ -12,7 +12,7 @@ const timeoutMs = 10_000;
 const defaultPorts = { 'smtps:': 465, 'smtp:': 587 } as const;
 
 /** Stored addresses may have quotation marks around them, or an unclosed comment, which the library refuses. */
-const bare = (address: string): string => address.replace(/\([^)]*$/u, '').replace(/^"?([^"]*)"$/u, '$1');
+const bare = (address: string): string => address.replace(/\([^)@]*$/u, '').replace(/^"?([^"]*)"?$/u, '$1');
 
 /** @throws KlusterError alarm_not_sent */
 export async function sendMail(
