@@ -20,3 +20,5 @@ if (process.env[markerVariable] !== run.id) {
 }
 process.env[markerVariable] = run.id;
 process.env['TMPDIR'] = run.directory;
+// npm would leave its cache there.
+process.env['NODE_DISABLE_COMPILE_CACHE'] = '1';
