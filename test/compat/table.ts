@@ -71,7 +71,7 @@ export function compatibilityText(): string {
     onOneNode,
     'They also run with their sessions spread over two compute nodes.',
     spread === onOneNode ? 'The counts are the same there.' : spread,
-    'In their last run, the test suites of Django 5.2 and SQLAlchemy 2.0 passed, except for tests that met one of these differences:',
+    'In their last run, the test suites of Django 6.1 and SQLAlchemy 2.1 passed, except for tests that met one of these differences:',
     differenceList(),
   ].join('\n\n');
 }

@@ -11,7 +11,7 @@ import { ownDirectory } from '../support/scratch.ts';
 
 /**
  * Wagtail is an application of Django with a long history of migrations, written for PostgreSQL. It must start
- * with nothing changed but the address of the database. The first run needs Python 3 and PyPI.
+ * with only the settings that PostgreSQL needs. The first run needs Python 3 and PyPI.
  */
 const python = new PythonTools('wagtail-8.1.1', ['wagtail==8.1.1', 'psycopg[binary]==3.3.11']);
 const deadlineMs = 900_000;
@@ -55,7 +55,10 @@ async function startProject(name: string): Promise<(...args: readonly string[]) 
   await run(python.program('wagtail'), ['start', name], { cwd: directory });
   const { hostaddr: HOST, port: PORT, user: USER, password: PASSWORD } = node.address;
   const database = { ENGINE: 'django.db.backends.postgresql', NAME: name, HOST, PORT, USER, PASSWORD };
-  const settings = `DATABASES = {'default': ${JSON.stringify(database)}}\n`;
+  const settings = `from .base import INSTALLED_APPS
+INSTALLED_APPS.append('django.contrib.postgres')
+DATABASES = {'default': ${JSON.stringify(database)}}
+`;
   const project = join(directory, name);
   await writeFile(join(project, name, 'settings', 'local.py'), settings, { mode: 0o600 });
   return async (...args) => {

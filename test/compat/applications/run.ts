@@ -105,7 +105,17 @@ const applications: readonly Application[] = [
   ]),
   fromPypi('dbos', 'workflows.py', ['dbos==3.9.0']),
   fromPypi('eventsourcing', 'accounts.py', ['eventsourcing==9.5.11', 'psycopg[binary,pool]']),
-  fromPypi('dbt', 'warehouse.py', ['dbt-core==1.12.8', 'dbt-postgres==1.11.0']),
+  {
+    name: 'dbt',
+    install: [
+      ['python3', '-m', 'venv', 'dbt-env'],
+      // The installation of 1.12 downloads a binary from outside of PyPI.
+      ['dbt-env/bin/pip', 'install', '--quiet', 'dbt-core==1.11.17', 'dbt-postgres==1.11.0'],
+      // The version that it asks for fails on Python 3.14.
+      ['dbt-env/bin/pip', 'install', '--quiet', '--no-deps', 'mashumaro==3.23'],
+    ],
+    command: ['dbt-env/bin/python', 'warehouse.py'],
+  },
 ];
 const deadlineMs = 600_000;
 

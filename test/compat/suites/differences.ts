@@ -17,6 +17,14 @@ const differences: readonly Difference[] = [
     text: 'Times after the year 9999 [cannot be stored](../sql/queries.md#types). With `USE_TZ = False` and a time zone west of UTC, Django needs such a time for cache entries that never expire.',
     sign: /shards cannot store|DBCacheTests\.test_(?:forever_timeout|has_key)$/u,
   },
+  {
+    text: 'A `CREATE INDEX CONCURRENTLY` that fails leaves no invalid index behind.',
+    sign: /InvalidIndexReflectionTest::test_(?:get_indexes|get_multi_indexes|index_from_get_indexes|table_reflection)$/u,
+  },
+  {
+    text: 'A table with an access method of its own is refused.',
+    sign: /cannot be sharded: access method \w+ is not supported/u,
+  },
 ];
 
 /** Undefined if no known difference explains the failure. */

@@ -1,8 +1,9 @@
-import { execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { clientOf, freePort, show, until, urls, withServer } from './support.mjs';
 
 /** Synapse creates its schema through the first address in DATABASES, and is then restarted with the other one. */
@@ -79,7 +80,8 @@ let room;
 async function talk() {
   const script = 'synapse/bin/register_new_matrix_user';
   await writeFile(join(directory, 'password'), password);
-  execFileSync(script, [
+  // Meanwhile the log of the server must be read, or it stops.
+  await promisify(execFile)(script, [
     '-c',
     file,
     '-u',
