@@ -74,7 +74,8 @@ def main():
         try:
             has_begun.wait()
             for name in TABLES:
-                alone = duck.execute("SELECT sum(balance) FROM postgres_scan(?, 'public', ?)", [READER, name]).fetchall()
+                query = f"SELECT balance FROM {name}"
+                alone = duck.execute("SELECT sum(balance) FROM postgres_query('pg', ?)", [query]).fetchall()
                 print("result", name, "beside a writer", totals(duck, name), alone)
         finally:
             must_end.set()

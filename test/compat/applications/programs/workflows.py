@@ -1,10 +1,8 @@
 """DBOS: four executors share a queue of durable workflows, and send them messages."""
 import collections
 
-from dbos import DBOS, Queue, SetWorkflowID
+from dbos import DBOS, SetWorkflowID
 from four_users import together, url_of
-
-queue = Queue("orders", worker_concurrency=3)
 
 
 @DBOS.step()
@@ -20,12 +18,13 @@ def order(number):
 
 def launch(user):
     settings = {"name": "shop", "application_version": "1", "executor_id": str(user), "log_level": "ERROR"}
-    DBOS(config={**settings, "system_database_url": url_of(user), "sys_db_pool_size": 5, "run_admin_server": False})
+    DBOS(config={**settings, "system_database_url": url_of(user), "sys_db_pool_size": 5})
     DBOS.launch()
 
 
 def work(user):
     launch(user)
+    queue = DBOS.register_queue("orders", worker_concurrency=3)
     handles = []
     # All users enqueue all orders. Each runs once, and no executor leaves before the last one has ended.
     for number in range(16):
