@@ -153,6 +153,26 @@ test('mail goes to the given receivers, and to console users with this setting',
   expect(said).toContain('Subject: [Kluster] FATAL machine_offline e: silent');
 });
 
+test('a receiver that the mail server refuses is named, and the others get the mail once', async () => {
+  const catalog = new Catalog(database, 'key of the test');
+  const mail = await startMailServer();
+  onTestFinished(() => mail.stop());
+  const to = ['dba@example.com', 'unknown@example.com'];
+  await database.write((sql) =>
+    catalog.alarmTargets.put(sql, {
+      name: 'mail',
+      level: 'FATAL',
+      address: { kind: 'mail', server: mail.url, from: 'kluster@example.com', to },
+    }),
+  );
+  await keep(machine('e'), machine('f'));
+  await sendDue(catalog);
+  expect(mail.said).toHaveLength(1);
+  const [state] = await database.read((sql) => catalog.alarmTargets.list(sql));
+  expect(state).toMatchObject({ name: 'mail', waiting: 0 });
+  expect(state?.error).toContain('unknown@example.com did not get');
+});
+
 test('a failed job is a problem until it is retried, but a cancelled one is not', async () => {
   // JSON_VALUE of MySQL would return NULL for more than 512 characters.
   const message = 'no room '.repeat(100);

@@ -8,7 +8,7 @@ export interface MailServer {
   stop(): Promise<void>;
 }
 
-/** Accepts every mail. */
+/** Has no TLS. Accepts every mail, and all receivers but those whose names begin with `unknown`. */
 export async function startMailServer(): Promise<MailServer> {
   const said: string[] = [];
   const sockets = new Set<Socket>();
@@ -28,7 +28,9 @@ export async function startMailServer(): Promise<MailServer> {
         if (isContent && line !== '.') continue;
         const isQuit = line === 'QUIT';
         isContent = line === 'DATA';
-        socket.write(isContent ? '354 go on\r\n' : isQuit ? '221 bye\r\n' : '250 ok\r\n');
+        if (line.startsWith('RCPT TO:<unknown')) socket.write('550 no such user\r\n');
+        else if (line === 'STARTTLS') socket.write('502 no TLS here\r\n');
+        else socket.write(isContent ? '354 go on\r\n' : isQuit ? '221 bye\r\n' : '250 ok\r\n');
         if (isQuit) socket.end();
       }
     });

@@ -138,6 +138,30 @@ describe('the secrets of a target', () => {
   );
 });
 
+describe('a target with several receivers', () => {
+  async function refusalWith(second: string): Promise<unknown> {
+    const { url } = await started(startMailServer);
+    return refusal({ name: 'mail', mail_server: url, mail_from: from, mail_to: `${to},${second}` });
+  }
+
+  test.each(['unknown@example.com', '(ops@example.com', 'o"ps@example.com', 'ops@example.com)'])(
+    'is refused if %s does not get the test message',
+    async (second) => {
+      const error = await refusalWith(second);
+      expect(error).toMatchObject({ kind: 'alarm_not_sent' });
+      expect(errorText(error)).toContain(`${second} did not get`);
+      expect(errorText(error)).not.toContain(to);
+    },
+  );
+
+  test.each([to, 'Ops@Example.COM', 'ops@bücher.example', '"ops@example.com"', 'ops@example.com(night'])(
+    'is accepted with %s',
+    async (second) => {
+      expect(await refusalWith(second)).toBeNull();
+    },
+  );
+});
+
 describe('the text of an alarm', () => {
   test.each(['no table a\nOK machine_offline', 'no table \u001B[2Ja', 'no table \u202Ea'])(
     'is one line without control characters (%#)',

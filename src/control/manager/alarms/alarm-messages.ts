@@ -31,7 +31,14 @@ export async function sendWaiting(
   for (const message of messages) {
     let outcome = '';
     try {
-      await sendAlarm(await addressFor(catalog, target, message, signal), message, signal);
+      const missed = await sendAlarm(await addressFor(catalog, target, message, signal), message, signal);
+      if (missed !== null) {
+        outcome = errorText(missed);
+        logger.warn(
+          { target: target.name, reason: outcome },
+          'not all receivers got a message about an alarm',
+        );
+      }
     } catch (error) {
       signal.throwIfAborted();
       outcome = errorText(error);

@@ -1,5 +1,6 @@
 import { unescape } from 'node:querystring';
 import { createTransport } from 'nodemailer';
+import MimeNode from 'nodemailer/lib/mime-node';
 import type { AlarmMessage } from '../../catalog/history/alarm-targets.ts';
 import type { AlarmAddress } from '../../../base/core/alarm-address.ts';
 import { errorText, KlusterError } from '../../../base/core/errors/kluster-error.ts';
@@ -14,12 +15,21 @@ const defaultPorts = { 'smtps:': 465, 'smtp:': 587 } as const;
 /** Stored addresses may have quotation marks around them, or an unclosed comment, which the library refuses. */
 const bare = (address: string): string => address.replace(/\([^)@]*$/u, '').replace(/^"?([^"]*)"?$/u, '$1');
 
-/** @throws KlusterError alarm_not_sent */
+/** The library names a mailbox in its normal form, and none for an address that it cannot read. */
+function isAmong(accepted: readonly string[], receiver: string): boolean {
+  const mailboxes = new MimeNode().setHeader('To', bare(receiver)).getEnvelope().to;
+  return mailboxes.length > 0 && mailboxes.every((mailbox) => accepted.includes(mailbox));
+}
+
+/**
+ * @returns the error if only some receivers get the mail
+ * @throws KlusterError alarm_not_sent if nobody gets it
+ */
 export async function sendMail(
   { server, from, to }: Mail,
   message: AlarmMessage,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<KlusterError | null> {
   const { protocol, hostname, port, username, password, host } = new URL(server);
   const isSecure = protocol === 'smtps:';
   const transport = createTransport({
@@ -43,13 +53,19 @@ export async function sendMail(
   const sender = bare(from);
   const line = alarmText(message);
   try {
-    await transport.sendMail({
+    const { accepted } = await transport.sendMail({
       from: sender,
       to: to.map(bare),
       subject: `[Kluster] ${line}`,
       messageId: `<kluster-alarm-${String(message.id)}@${sender.split('@').at(-1)?.replace('>', '') ?? 'kluster'}>`,
       text: `${line}\n\n${message.at.toISOString()}\n${JSON.stringify(message.info, null, 2)}\n`,
     });
+    const missed = to.filter((receiver) => !isAmong(accepted, receiver));
+    if (missed.length === 0) return null;
+    return new KlusterError(
+      'alarm_not_sent',
+      `${missed.join(', ')} did not get the mail: the address is malformed, or ${host} refuses it`,
+    );
   } catch (error) {
     throw new KlusterError('alarm_not_sent', `${host} does not accept the mail: ${errorText(error)}`, {
       cause: error,

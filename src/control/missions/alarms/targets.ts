@@ -51,7 +51,8 @@ export const setAlarmTarget = defineImmediateJob<Services>()({
   async answer({ catalog }, paras, signal) {
     const address = addressOf(paras);
     const { name, level = 'ERROR' } = paras;
-    await sendAlarm(address, trial(name), signal);
+    const missed = await sendAlarm(address, trial(name), signal);
+    if (missed !== null) throw missed;
     await catalog.database.write((sql) => catalog.alarmTargets.put(sql, { name, level, address }), signal);
     const isNew = address.kind === 'webhook' && paras.webhook_secret === undefined;
     return isNew ? { webhook_secret: address.secret } : {};
