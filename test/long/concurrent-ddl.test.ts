@@ -43,6 +43,10 @@ function statement(random: Random): string {
   ]);
 }
 
+/** Conflicts, and what PostgreSQL refuses too. Its GRANT and REVOKE lock nothing, so they can meet a cascade in the row of a view. */
+const isExpected = (failure: string): boolean =>
+  /^(40|42|2BP01|23)|^XX000 tuple concurrently (updated|deleted): .*(CASCADE|GRANT|REVOKE)/.test(failure);
+
 /** Returns the SQLSTATE and message of each transaction that has failed. */
 async function define(session: Client, random: Random): Promise<readonly string[]> {
   const failures: string[] = [];
@@ -93,6 +97,25 @@ test('DDL does not wait for an applier that waits for it by way of another sessi
   await ended;
 });
 
+const [grant, cascade] = ['GRANT SELECT ON met TO PUBLIC', 'ALTER TABLE below DROP c CASCADE'];
+
+test.each([
+  [grant, cascade, 'tuple concurrently updated', [{ granted: true }]],
+  [cascade, grant, 'tuple concurrently deleted', []],
+])('after %s, the waiting %s fails as in PostgreSQL', async (earlier, later, message, views) => {
+  const [first, second, there] = [await node.session(), await node.session(), await other.session()];
+  await first.query('CREATE TABLE below (id int, c int); CREATE VIEW met AS TABLE below');
+  await first.query(`BEGIN; ${earlier}`);
+  const failure = second.query(later).catch((error: unknown) => error);
+  const waits = "SELECT FROM pg_locks WHERE locktype = 'transactionid' AND NOT granted";
+  await expect.poll(async () => (await first.query(waits)).rowCount).toBe(1);
+  await first.query('COMMIT');
+  expect(await failure).toMatchObject({ code: 'XX000', message });
+  const state = "SELECT relacl IS NOT NULL AS granted FROM pg_class WHERE relname = 'met'";
+  for (const session of [first, there]) expect((await session.query(state)).rows).toEqual(views);
+  await first.query('DROP TABLE below CASCADE');
+});
+
 test('random DDL of many sessions gives all compute nodes the same', { timeout: 900_000 }, async () => {
   const [one, two] = [await node.session(), await other.session()];
   const sessions = [one, two, await node.session(), await third.session()];
@@ -101,8 +124,7 @@ test('random DDL of many sessions gives all compute nodes the same', { timeout: 
     await Promise.all(sessions.map((session, index) => define(session, new Random(seed * 10 + index))))
   ).flat();
 
-  // Conflicts, and what PostgreSQL refuses too.
-  expect(failures.filter((failure) => !/^(40|42|2BP01|23)/.test(failure))).toEqual([]);
+  expect(failures.filter((failure) => !isExpected(failure))).toEqual([]);
   expect(failures.length).toBeLessThan(sessions.length * transactionsOfEach * 0.8);
   await one.query('DROP TABLE IF EXISTS only_to_catch_up');
   const { rows } = await one.query(catalog);
