@@ -90,6 +90,21 @@ describe.skipIf(!(await canBoot()))('kluster service', () => {
     await expect.poll(databases, patient).toEqual(before);
   });
 
+  test('upgrade names another package that the services run, and leaves them alone', async () => {
+    const agent = join(units, `${services[0] ?? ''}.service`);
+    const text = await readFile(agent, 'utf8');
+    const otherPackage = join(units, 'other-package.mjs');
+    await writeFile(otherPackage, `import ${JSON.stringify(join(packageRoot(), 'bin/kluster'))};\n`);
+    const edited = withProgram(text, [process.execPath, otherPackage]);
+    await writeFile(agent, edited);
+    const upgrade = [process.execPath, join(packageRoot(), 'bin/kluster'), '--home', home, 'upgrade'];
+    expect(await machine.run('sh', '-c', '"$@" 2>&1', 'sh', ...upgrade)).toContain(
+      `runs ${otherPackage}, and not this package`,
+    );
+    expect(await readFile(agent, 'utf8')).toBe(edited);
+    await writeFile(agent, text);
+  });
+
   test('remove leaves the database servers alone, and purge leaves no services', async () => {
     const before = await databases();
     await kluster('service', 'remove');

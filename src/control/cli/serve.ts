@@ -15,7 +15,8 @@ const stopSignals = ['SIGTERM', 'SIGINT'] as const;
 export async function serveUntilSignal(start: () => Promise<RunningServer>): Promise<void> {
   const { promise: signalled, resolve } = Promise.withResolvers<null>();
   const stop = (): void => {
-    for (const name of stopSignals) process.off(name, stop);
+    // Also that of the command line, which would take the second signal.
+    for (const name of stopSignals) process.removeAllListeners(name);
     resolve(null);
   };
   for (const name of stopSignals) process.on(name, stop);
@@ -24,7 +25,7 @@ export async function serveUntilSignal(start: () => Promise<RunningServer>): Pro
     await signalled;
     await server.close();
   } finally {
-    stop();
+    for (const name of stopSignals) process.off(name, stop);
   }
 }
 

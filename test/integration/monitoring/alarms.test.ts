@@ -170,7 +170,7 @@ test('a receiver that the mail server refuses is named, and the others get the m
   expect(mail.said).toHaveLength(1);
   const [state] = await database.read((sql) => catalog.alarmTargets.list(sql));
   expect(state).toMatchObject({ name: 'mail', waiting: 0 });
-  expect(state?.error).toContain('unknown@example.com did not get');
+  expect(state?.error).toContain('refuses unknown@example.com: 550 no such user');
 });
 
 test('a failed job is a problem until it is retried, but a cancelled one is not', async () => {

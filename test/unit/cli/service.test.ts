@@ -53,6 +53,7 @@ describe('systemd units', () => {
     expect(withProgram(textWith(old), next)).toBe(textWith(next));
     expect(programOfUnit(textWith(next))).toEqual(next);
     expect(programOfUnit(textWith([old[0], '--max-old-space-size=512', old[1]]))).toBeUndefined();
+    expect(programOfUnit(textWith(['/usr/bin/nice', ...old]))).toBeUndefined();
     expect(programOfUnit('[Service]\nExecStart=/bin/true\n')).toBeUndefined();
   });
 

@@ -144,22 +144,29 @@ describe('a target with several receivers', () => {
     return refusal({ name: 'mail', mail_server: url, mail_from: from, mail_to: `${to},${second}` });
   }
 
-  test.each(['unknown@example.com', '(ops@example.com', 'o"ps@example.com', 'ops@example.com)'])(
-    'is refused if %s does not get the test message',
-    async (second) => {
-      const error = await refusalWith(second);
-      expect(error).toMatchObject({ kind: 'alarm_not_sent' });
-      expect(errorText(error)).toContain(`${second} did not get`);
-      expect(errorText(error)).not.toContain(to);
-    },
-  );
+  test.each([
+    ['unknown@example.com', ': 550 no such user'],
+    ['(ops@example.com', ' is no mail address'],
+    ['o"ps@example.com', ' is no mail address'],
+    ['ops@example.com)', ' is no mail address'],
+    ['ops@example.com;night', ' is no mail address'],
+  ])('is refused if %s does not get the test message', async (second, reason) => {
+    const error = await refusalWith(second);
+    expect(error).toMatchObject({ kind: 'alarm_not_sent' });
+    expect(errorText(error)).toContain(second + reason);
+    expect(errorText(error)).not.toContain(to);
+  });
 
-  test.each([to, 'Ops@Example.COM', 'ops@bücher.example', '"ops@example.com"', 'ops@example.com(night'])(
-    'is accepted with %s',
-    async (second) => {
-      expect(await refusalWith(second)).toBeNull();
-    },
-  );
+  test.each([
+    to,
+    'Ops@Example.COM',
+    'ops@bücher.example',
+    '"ops@example.com"',
+    'ops@example.com(night',
+    'ops@example.com;',
+  ])('is accepted with %s', async (second) => {
+    expect(await refusalWith(second)).toBeNull();
+  });
 });
 
 describe('the text of an alarm', () => {

@@ -44,7 +44,15 @@ export async function repairServices(context: CliContext, home: Home): Promise<v
       continue;
     }
     if (isDeepStrictEqual(present, own)) continue;
-    if ((await starts(present)) && (await starts([present[0], own[1]]))) continue;
+    if ((await starts(present)) && (await starts([present[0], own[1]]))) {
+      // The other package may be the newer one.
+      if (present[1] !== own[1])
+        remark(
+          context.terminal,
+          `${unitName(role)} runs ${present[1]}, and not this package: \`kluster service install\` changes that`,
+        );
+      continue;
+    }
     await requireSafe(own);
     await writeUnit(role, withProgram(text, own));
     await systemctl('daemon-reload').catch(async (error: unknown) => {

@@ -15,10 +15,10 @@ const defaultPorts = { 'smtps:': 465, 'smtp:': 587 } as const;
 /** Stored addresses may have quotation marks around them, or an unclosed comment, which the library refuses. */
 const bare = (address: string): string => address.replace(/\([^)@]*$/u, '').replace(/^"?([^"]*)"?$/u, '$1');
 
-/** The library names a mailbox in its normal form, and none for an address that it cannot read. */
-function isAmong(accepted: readonly string[], receiver: string): boolean {
-  const mailboxes = new MimeNode().setHeader('To', bare(receiver)).getEnvelope().to;
-  return mailboxes.length > 0 && mailboxes.every((mailbox) => accepted.includes(mailbox));
+/** The library leaves out what it cannot read of an address, and says nothing. */
+function isMalformed(receiver: string): boolean {
+  const header = new MimeNode().setHeader('To', bare(receiver));
+  return header.getEnvelope().to.length === 0 || header.getRefusedAddresses().to.length > 0;
 }
 
 /**
@@ -53,19 +53,21 @@ export async function sendMail(
   const sender = bare(from);
   const line = alarmText(message);
   try {
-    const { accepted } = await transport.sendMail({
+    const { rejectedErrors = [] } = await transport.sendMail({
       from: sender,
       to: to.map(bare),
       subject: `[Kluster] ${line}`,
       messageId: `<kluster-alarm-${String(message.id)}@${sender.split('@').at(-1)?.replace('>', '') ?? 'kluster'}>`,
       text: `${line}\n\n${message.at.toISOString()}\n${JSON.stringify(message.info, null, 2)}\n`,
     });
-    const missed = to.filter((receiver) => !isAmong(accepted, receiver));
+    const missed = [
+      ...to.filter(isMalformed).map((receiver) => `${receiver} is no mail address`),
+      ...rejectedErrors.map(
+        ({ recipient = '', response = '' }) => `${host} refuses ${recipient}: ${response}`,
+      ),
+    ];
     if (missed.length === 0) return null;
-    return new KlusterError(
-      'alarm_not_sent',
-      `${missed.join(', ')} did not get the mail: the address is malformed, or ${host} refuses it`,
-    );
+    return new KlusterError('alarm_not_sent', `not all receivers get the mail: ${missed.join('; ')}`);
   } catch (error) {
     throw new KlusterError('alarm_not_sent', `${host} does not accept the mail: ${errorText(error)}`, {
       cause: error,
