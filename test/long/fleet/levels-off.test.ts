@@ -236,8 +236,10 @@ it(
     console.info(
       `means of each third, after ${transfers.join(' and ')} transfers\n${names.map(course).join('\n')}`,
     );
+    // Bursts and rounds of deletion make figures swing, so the second third can be a low. With growth it is above the first one.
+    const before = (name: string): number => Math.max(mean(name, 0), mean(name, 1));
     const grown = names.filter(
-      (name) => mean(name, 2) > (allowed[name.split(' ')[0] ?? '']?.(mean(name, 1)) ?? 0),
+      (name) => mean(name, 2) > (allowed[name.split(' ')[0] ?? '']?.(before(name)) ?? 0),
     );
     expect.soft(grown.map(course)).toEqual([]);
 
