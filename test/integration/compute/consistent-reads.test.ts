@@ -6,6 +6,7 @@ import { applyTopology } from '../../../src/base/engines/postgres/topology.ts';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
 import { someoneWaits } from '../../support/clusters/lock-waits.ts';
 import { rowsAt } from '../../support/second-compute-node.ts';
+import { shardWork } from '../../support/shard-work.ts';
 import { isolationCases, isolationTables, outcomeOf } from '../../support/sql/isolation-cases.ts';
 
 let node: ComputeNode;
@@ -120,6 +121,14 @@ describe('with kluster.consistent_reads', () => {
     };
     await Promise.all([move(), read()]);
     expect(await found('SELECT place FROM nomad')).toEqual([rounds.length]);
+  });
+
+  it('a lookup by a global key costs each shard one query, and no snapshot', async () => {
+    await session.query(`CREATE TABLE keyed (id int, n int UNIQUE) WITH (distribute_by = id, partitions = 4);
+      INSERT INTO keyed SELECT g, g FROM generate_series(1, 20) g; ANALYZE keyed`);
+    const lookUp = () => found('SELECT id FROM keyed WHERE n = 7');
+    expect(await lookUp()).toEqual([7]);
+    expect((await shardWork(session, lookUp)).statements).toBe(2);
   });
 
   it('a cursor keeps its rows while its transaction writes, and the transaction sees its own changes', async () => {

@@ -346,14 +346,6 @@ test('a lookup in all partitions costs each shard one query, beside its snapshot
   expect((await shardWork(one, lookUp)).statements).toBe(2 * (4 + 1 + 2));
 });
 
-test('a lookup by a global key costs each shard one query, and no snapshot', async () => {
-  await one.query(`CREATE TABLE keyed (id int, n int UNIQUE) WITH (distribute_by = id, partitions = 4);
-    INSERT INTO keyed SELECT g, g FROM generate_series(1, 20) g; ANALYZE keyed`);
-  const lookUp = () => one.query('SELECT * FROM keyed WHERE n = 1');
-  await lookUp();
-  expect((await shardWork(one, lookUp)).statements).toBe(2);
-});
-
 test('a session follows the keys and names of a table through rollbacks and DDL of other nodes', async () => {
   const two = await other.session();
   await one.query(
