@@ -26,6 +26,7 @@ import type { LeaderLease } from '../leadership/leader-lease.ts';
 import { knownManagers } from '../missions/raft/known-managers.ts';
 import { readTopology, recordedTopology } from '../queries/cluster-map.ts';
 import { managementNow } from '../queries/management.ts';
+import { startReplicaRights } from './replica-rights.ts';
 import { startAlarmMessages } from './alarms/alarm-messages.ts';
 import { startAlarms } from './alarms/alarm-watch.ts';
 import { startLogPurging } from './binary-logs.ts';
@@ -294,6 +295,7 @@ export class Term {
       this.#resources,
     );
     startAccountLimits(this.services, this.#resources);
+    startReplicaRights(this.services, this.#resources);
     this.#topologyWatch.start();
 
     await this.jobs.start();

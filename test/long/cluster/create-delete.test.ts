@@ -8,7 +8,13 @@ import type { JobJson } from '../../../src/base/core/api/rest-types.ts';
 import type { StorageNode } from '../../../src/base/core/model.ts';
 import { numberOf, textOf, type SqlSession } from '../../../src/base/engines/sql.ts';
 import { CatalogProbe, type ProbedCluster } from '../../support/catalog/catalog-probe.ts';
-import { recordedMonitor, seenByMonitor } from '../../support/catalog/monitor-view.ts';
+import {
+  recordedMonitor,
+  seenByMonitor,
+  narrowMonitor,
+  onReplicaAlone,
+  widenMonitor,
+} from '../../support/catalog/monitor-view.ts';
 import { TestInstallation } from '../../support/installation.ts';
 import { expectNothingLeft } from '../../support/nothing-left.ts';
 import { scratchDirectory } from '../../support/scratch.ts';
@@ -242,23 +248,21 @@ describe('rbr: two shards of three nodes, two compute nodes', () => {
     const seen = () => Promise.all([metadata, ...addresses].map(seenByMonitor));
     expect(await seen()).toEqual([[], [], [], []]);
 
+    const [wide = expect.fail('no replica'), narrow = expect.fail('no second replica')] = replicas;
+    const counts = async () => (await seen()).map(({ length }) => length);
     await installation.stopManager();
-    const widen = async (session: SqlSession): Promise<void> => {
-      await session.query('GRANT PROCESS ON *.* TO kluster_monitor');
-      await session.query('GRANT SELECT ON performance_schema.* TO kluster_monitor');
-    };
-    await probe.onMetadata(widen);
-    await probe.onStorage(primary, widen);
+    await probe.onMetadata(widenMonitor);
+    await probe.onStorage(primary, widenMonitor);
+    await expect.poll(counts).toEqual([3, 3, 3, 3]);
     // One replica is as this version makes it.
-    const narrow = replicas[1] ?? expect.fail('no second replica');
-    await expect.poll(async () => (await seen()).map(({ length }) => length)).toEqual([3, 3, 3, 3]);
-    await probe.onStorage(narrow, async (session) => {
-      await session.query('SET SESSION sql_log_bin = OFF');
-      await session.query('SET GLOBAL super_read_only = OFF');
-      await session.query('REVOKE PROCESS ON *.* FROM kluster_monitor');
-      await session.query('REVOKE SELECT ON performance_schema.* FROM kluster_monitor');
-      await session.query('SET GLOBAL super_read_only = ON');
-    });
+    await probe.onStorage(narrow, onReplicaAlone(narrowMonitor));
+    await installation.startManager();
+    await expect.poll(seen, { timeout: 60_000 }).toEqual([[], [], [], []]);
+
+    // An earlier agent has made one replica of a present primary.
+    await installation.stopManager();
+    await probe.onStorage(wide, onReplicaAlone(widenMonitor));
+    expect(await counts()).toEqual([0, 0, 3, 0]);
     await installation.startManager();
     await expect.poll(seen, { timeout: 60_000 }).toEqual([[], [], [], []]);
     const executed = async (node: StorageNode) => probe.storageRow(node, 'SELECT @@gtid_executed');

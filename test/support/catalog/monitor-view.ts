@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { withMysql } from '../../../src/base/engines/mysql/session/connection.ts';
-import { numberOf, textOf, type SqlAddress } from '../../../src/base/engines/sql.ts';
+import { numberOf, textOf, type SqlAddress, type SqlSession } from '../../../src/base/engines/sql.ts';
 import type { CatalogProbe } from './catalog-probe.ts';
 
 /** The first server of a public table, with the account that consoles find there. */
@@ -42,3 +42,26 @@ export function seenByMonitor(address: SqlAddress): Promise<readonly string[]> {
     return seen;
   });
 }
+
+type Change = (session: SqlSession) => Promise<void>;
+
+/** Gives the account of consoles the rights that earlier versions gave it. */
+export const widenMonitor: Change = async (session) => {
+  await session.query('GRANT PROCESS ON *.* TO kluster_monitor');
+  await session.query('GRANT SELECT ON performance_schema.* TO kluster_monitor');
+};
+
+export const narrowMonitor: Change = async (session) => {
+  await session.query('REVOKE PROCESS ON *.* FROM kluster_monitor');
+  await session.query('REVOKE SELECT ON performance_schema.* FROM kluster_monitor');
+};
+
+/** Without a GTID, as an agent makes accounts. */
+export const onReplicaAlone =
+  (change: Change): Change =>
+  async (session) => {
+    await session.query('SET SESSION sql_log_bin = OFF');
+    await session.query('SET GLOBAL super_read_only = OFF');
+    await change(session);
+    await session.query('SET GLOBAL super_read_only = ON');
+  };

@@ -12,6 +12,16 @@ async function commitsAtOnce(session: SqlSession): Promise<boolean> {
 }
 
 /**
+ * Narrows the rights of the account of consoles on a primary, and so on all its replicas.
+ * @returns false if the server does not accept a change now
+ */
+export async function narrowWithReplicas(session: SqlSession, monitor: string): Promise<boolean> {
+  if (!(await commitsAtOnce(session))) return false;
+  await narrowMonitorGrants(session, monitor);
+  return true;
+}
+
+/**
  * Gives the accounts that an earlier version has created on a primary their present rights. The session is of no other use afterwards.
  * @returns false if the server does not accept a change now
  */
@@ -20,7 +30,6 @@ export async function updateGrants(
   users: { readonly compute: string; readonly monitor: string },
 ): Promise<boolean> {
   const isWide = await hasWideMonitorGrants(session, users.monitor);
-  const narrows = isWide && (await commitsAtOnce(session));
-  if (narrows) await narrowMonitorGrants(session, users.monitor);
-  return (await completeComputeGrants(session, users.compute)) && (narrows || !isWide);
+  const isNarrow = !isWide || (await narrowWithReplicas(session, users.monitor));
+  return (await completeComputeGrants(session, users.compute)) && isNarrow;
 }
