@@ -153,11 +153,11 @@ test('mail goes to the given receivers, and to console users with this setting',
   expect(said).toContain('Subject: [Kluster] FATAL machine_offline e: silent');
 });
 
-test('a receiver that the mail server refuses is named, and the others get the mail once', async () => {
+test('a receiver that the mail server refuses is reported, and the others get the mail once', async () => {
   const catalog = new Catalog(database, 'key of the test');
   const mail = await startMailServer();
   onTestFinished(() => mail.stop());
-  const to = ['dba@example.com', 'unknown@example.com'];
+  const to = ['dba@example.com', ...Array.from({ length: 90 }, (_, n) => `unknown${String(n)}@example.com`)];
   await database.write((sql) =>
     catalog.alarmTargets.put(sql, {
       name: 'mail',
@@ -170,7 +170,8 @@ test('a receiver that the mail server refuses is named, and the others get the m
   expect(mail.said).toHaveLength(1);
   const [state] = await database.read((sql) => catalog.alarmTargets.list(sql));
   expect(state).toMatchObject({ name: 'mail', waiting: 0 });
-  expect(state?.error).toContain('refuses unknown@example.com: 550 no such user');
+  expect(state?.error).toContain('refuses … 550 no such user');
+  expect(state?.error).toMatch(/^[^@]{2000}$/);
 });
 
 test('a failed job is a problem until it is retried, but a cancelled one is not', async () => {

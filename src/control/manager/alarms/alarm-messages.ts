@@ -15,6 +15,12 @@ const retryDelays = { firstDelayMs: 5000, maximumDelayMs: 600_000 };
 /** In ms; nobody needs an older message. */
 const giveUpMs = 24 * 3_600_000;
 
+const longestOutcome = 2000;
+
+/** Viewers and consoles read the stored error, but may not know the addresses of receivers. Only the log has them. */
+const stored = (outcome: string): string =>
+  outcome.replaceAll(/\S+/gu, (word) => (word.includes('@') ? '…' : word)).slice(0, longestOutcome);
+
 type Needed = Pick<Services, 'catalog' | 'logger'>;
 
 /**
@@ -46,13 +52,13 @@ export async function sendWaiting(
       logger.warn({ target: target.name, reason: outcome }, 'a message about an alarm could not be sent');
       if (Date.now() - message.at.getTime() < giveUpMs) {
         await database.write(
-          (sql) => alarmTargets.postpone(sql, target.name, { error: outcome, ms }),
+          (sql) => alarmTargets.postpone(sql, target.name, { error: stored(outcome), ms }),
           signal,
         );
         return;
       }
     }
-    await database.write((sql) => alarmTargets.finish(sql, target, message, outcome), signal);
+    await database.write((sql) => alarmTargets.finish(sql, target, message, stored(outcome)), signal);
   }
 }
 
