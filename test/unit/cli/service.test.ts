@@ -54,6 +54,7 @@ describe('systemd units', () => {
     expect(programOfUnit(textWith(next))).toEqual(next);
     expect(programOfUnit(textWith([old[0], '--max-old-space-size=512', old[1]]))).toBeUndefined();
     expect(programOfUnit(textWith(['/usr/bin/nice', ...old]))).toBeUndefined();
+    expect(programOfUnit(textWith(['/usr/bin/nice', '/usr/bin/kluster']))).toBeUndefined();
     expect(programOfUnit('[Service]\nExecStart=/bin/true\n')).toBeUndefined();
   });
 

@@ -54,7 +54,8 @@ async function upgradeAgent(context: CliContext, home: Home): Promise<void> {
   const agentPort = (await readLiveProcess(home.agentPidFile))?.port ?? defaultPorts.agent;
   await stopOutdated(context, home);
   const isStarted = await ensureServer(context, { home, role: 'agent', config: { hostaddr, agentPort } });
-  const version = packageVersion();
+  // Its service may run another package.
+  const version = (await readLiveProcess(home.agentPidFile))?.version ?? 'an earlier version';
   printLine(
     context.terminal,
     isStarted ? `The agent runs ${version} now.` : `The agent runs ${version} already.`,

@@ -7,7 +7,7 @@ import type { Home } from '../../manager/home.ts';
 import type { CliContext } from '../context.ts';
 import { remark } from '../terminal.ts';
 import { isService, readUnit, systemctl, writeUnit } from './systemd.ts';
-import { programOfUnit, serverRoles, unitName, withProgram, type Program } from './units.ts';
+import { programOfUnit, serverRoles, unitName, withProgram, type Program, type ServerRole } from './units.ts';
 
 const deadlineMs = 60_000;
 
@@ -30,13 +30,16 @@ export async function requireSafe(paths: readonly string[]): Promise<void> {
 /**
  * Lets the services run this program if their own no longer starts, or if their Node.js is too old for it. A newer Node.js is
  * often installed in another place than the old one, and its npm puts the package in another place too.
+ * @returns the roles whose services may run another package
  */
-export async function repairServices(context: CliContext, home: Home): Promise<void> {
+export async function repairServices(context: CliContext, home: Home): Promise<ReadonlySet<ServerRole>> {
+  const others = new Set<ServerRole>();
   for (const role of serverRoles) {
     const text = (await isService(home, role)) ? await readUnit(role) : undefined;
     if (text === undefined) continue;
     const [present, own] = [programOfUnit(text), await ownProgram(context)];
     if (present === undefined) {
+      others.add(role);
       remark(
         context.terminal,
         `the command of ${unitName(role)} was edited: check that it runs ${own.join(' ')}`,
@@ -45,12 +48,13 @@ export async function repairServices(context: CliContext, home: Home): Promise<v
     }
     if (isDeepStrictEqual(present, own)) continue;
     if ((await starts(present)) && (await starts([present[0], own[1]]))) {
+      if (present[1] === own[1]) continue;
       // The other package may be the newer one.
-      if (present[1] !== own[1])
-        remark(
-          context.terminal,
-          `${unitName(role)} runs ${present[1]}, and not this package: \`kluster service install\` changes that`,
-        );
+      others.add(role);
+      remark(
+        context.terminal,
+        `${unitName(role)} runs ${present[1]}, and not this package: \`kluster service install\` changes that`,
+      );
       continue;
     }
     await requireSafe(own);
@@ -62,6 +66,7 @@ export async function repairServices(context: CliContext, home: Home): Promise<v
     });
     remark(context.terminal, `${unitName(role)} now runs ${own.join(' ')} instead of ${present.join(' ')}`);
   }
+  return others;
 }
 
 function starts([node, file]: Program): Promise<boolean> {

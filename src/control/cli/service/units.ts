@@ -79,7 +79,7 @@ export function homeOfUnit(text: string): string | undefined {
   return new RegExp(`^${homeKey}=(.*)$`, 'm').exec(text)?.[1];
 }
 
-const programPattern = /^ExecStart="([^"]*)" "(\/[^"]*)"(?= "(?:agent|manager)")/m;
+const programPattern = /^ExecStart="([^"]*node[^"/]*)" "(\/[^"]*)"(?= "(?:agent|manager)")/m;
 
 /** Node.js and the file `bin/kluster` that a unit file runs; undefined if it was not written by `unitText`. */
 export function programOfUnit(text: string): Program | undefined {

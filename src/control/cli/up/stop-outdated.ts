@@ -13,13 +13,14 @@ import { pidFileOf, stopServer } from './servers.ts';
  */
 export async function stopOutdated(context: CliContext, home: Home): Promise<void> {
   // First, because a server that is stopped must be able to start again.
-  await repairServices(context, home);
+  const others = await repairServices(context, home);
   const current = packageVersion();
   for (const role of serverRoles.toReversed()) {
     const running = await readLiveProcess(pidFileOf(home, role));
     if (running === undefined || running.version === current) continue;
     const version = running.version ?? 'an earlier version';
-    remark(context.terminal, `the ${role} runs ${version}, and is started again with ${current}`);
+    const next = others.has(role) ? 'the command of its service' : current;
+    remark(context.terminal, `the ${role} runs ${version}, and is started again with ${next}`);
     await stopServer(context, home, role);
   }
 }
