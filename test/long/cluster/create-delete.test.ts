@@ -266,9 +266,10 @@ describe('rbr: two shards of three nodes, two compute nodes', () => {
     await installation.startManager();
     await expect.poll(seen, { timeout: 60_000 }).toEqual([[], [], [], []]);
     const executed = async (node: StorageNode) => probe.storageRow(node, 'SELECT @@gtid_executed');
-    await expect
-      .poll(async () => isDeepStrictEqual(await executed(narrow), await executed(primary)))
-      .toBe(true);
+    for (const replica of replicas)
+      await expect
+        .poll(async () => isDeepStrictEqual(await executed(replica), await executed(primary)))
+        .toBe(true);
   });
 
   it.skipIf(process.getuid?.() !== 0)('keeps every node within its cpu quota', async () => {

@@ -17,7 +17,7 @@ const giveUpMs = 24 * 3_600_000;
 
 const longestOutcome = 2000;
 
-/** Viewers and consoles read the stored error, but may not know the addresses of receivers. Only the log has them. */
+/** Viewers and the account of consoles read the stored error, but may not know the addresses of a console's users. */
 const stored = (outcome: string): string =>
   outcome.replaceAll(/\S+/gu, (word) => (word.includes('@') ? '…' : word)).slice(0, longestOutcome);
 
