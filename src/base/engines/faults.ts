@@ -140,6 +140,14 @@ export function isAbsence(error: unknown): boolean {
   );
 }
 
+/** Whether an agent has refused or closed the connection, as it does while it restarts. One that hangs does not count. */
+export function isAgentDown(error: unknown): boolean {
+  const causes = causesOf(error);
+  const has = (kind: ErrorName): boolean =>
+    causes.some((cause) => cause instanceof KlusterError && cause.kind === kind);
+  return has('agent_unreachable') && !has('step_deadline') && !causes.some(isDeadlineError);
+}
+
 function causesOf(error: unknown): readonly unknown[] {
   const causes: unknown[] = [];
   let cause = error;

@@ -11,7 +11,7 @@ import { placePlan, stepsOf, type PlacedNode } from './placed-plan.ts';
 import { plainJson } from './plain-json.ts';
 import { planJson, walkBackward, walkForward } from './plan-walk.ts';
 import { repeat } from './repeat.ts';
-import { defaultRetry } from './retry.ts';
+import { briefRetry } from './retry.ts';
 import { StepRunner, undoable, type RunningJob } from './step-runner.ts';
 import { noSharing, onlySwitchovers } from './lock-queue.ts';
 
@@ -132,7 +132,7 @@ export class JobRun<Services> {
   async #prepare(signal: AbortSignal): Promise<Json> {
     let attempts = 0;
     const repetition = {
-      policy: defaultRetry,
+      policy: briefRetry,
       signal,
       isFinal: (error: unknown) => signal.aborted || isStaleEpoch(error),
       beforeWait: async (error: unknown) => {

@@ -1,9 +1,20 @@
 import { KlusterError } from '../../base/core/errors/kluster-error.ts';
-import { isAbsence, isPassingFault } from '../../base/engines/faults.ts';
+import { isAbsence, isAgentDown, isPassingFault } from '../../base/engines/faults.ts';
 import type { RetryPolicy } from './plan.ts';
 
-/** Default for steps: three attempts, for temporary faults only (`isPassingFault`). */
-export const defaultRetry: RetryPolicy = { attempts: 3, firstDelayMs: 300, maximumDelayMs: 5_000 };
+/** For `prepare`, whose failure loses no work: three attempts, for temporary faults only (`isPassingFault`). */
+export const briefRetry: RetryPolicy = { attempts: 3, firstDelayMs: 300, maximumDelayMs: 5_000 };
+
+/**
+ * Default for steps. It also outlasts the restart of an agent, because a failure undoes all work of the job. The delays
+ * add up to 10 to 19 s, and an agent needs 8 s to start on a machine that has much else to do.
+ */
+export const defaultRetry: RetryPolicy = {
+  ...briefRetry,
+  attempts: 8,
+  isPassing: (error, attempts) =>
+    attempts < briefRetry.attempts ? isPassingFault(error) : isAgentDown(error),
+};
 
 /**
  * For steps after the point of no return, where giving up would leave incomplete work. Any error is retried,

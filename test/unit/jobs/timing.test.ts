@@ -9,7 +9,7 @@ import { EngineSqlError } from '../../../src/base/engines/sql-error.ts';
 import { pause, sleep, within } from '../../../src/base/core/timing.ts';
 import { runBounded } from '../../../src/control/jobs/deadline.ts';
 import { repeat } from '../../../src/control/jobs/repeat.ts';
-import { defaultRetry, forwardOnlyRetry, undoRetry } from '../../../src/control/jobs/retry.ts';
+import { briefRetry, defaultRetry, forwardOnlyRetry, undoRetry } from '../../../src/control/jobs/retry.ts';
 
 const never = new AbortController().signal;
 
@@ -151,8 +151,8 @@ describe('undoRetry', () => {
 
   it('repeats other temporary faults as often as the step allows', () => {
     const slow = new KlusterError('step_deadline', 'x');
-    expect(policy.isPassing?.(slow, defaultRetry.attempts - 1)).toBe(true);
-    expect(policy.isPassing?.(slow, defaultRetry.attempts)).toBe(false);
+    expect(policy.isPassing?.(slow, briefRetry.attempts - 1)).toBe(true);
+    expect(policy.isPassing?.(slow, briefRetry.attempts)).toBe(false);
     expect(policy.isPassing?.(new KlusterError('invalid_parameters', 'x'), 1)).toBe(false);
   });
 });
@@ -232,6 +232,26 @@ describe('repeat', () => {
   ])('the same error again and again: %s', async (_, error, expected) => {
     let attempts = 0;
     const failing = repeat({ ...repetition, policy: { ...quick, attempts: 30 } }, () => {
+      attempts += 1;
+      return Promise.reject(error);
+    });
+    await expect(failing).rejects.toBe(error);
+    expect(attempts).toBe(expected);
+  });
+
+  const refused = new KlusterError('agent_unreachable', 'x', { cause: new Error('ECONNREFUSED') });
+  const late = new DOMException('not done', 'TimeoutError');
+  it.each([
+    ['an agent that restarts', refused, 8],
+    ['the same within another error', new KlusterError('storage_install_failed', 'x', { cause: refused }), 8],
+    ['an agent that hangs', new KlusterError('agent_unreachable', 'x', { cause: late }), 3],
+    ['a deadline while it waits for an agent', new KlusterError('step_deadline', 'x', { cause: refused }), 3],
+    ['a deadlock', sqlFault(1213, '40001'), 3],
+    ['a refusal of an agent', new KlusterError('agent_refused', 'x'), 1],
+  ])('attempts of a step without a policy: %s', async (_, error, expected) => {
+    let attempts = 0;
+    const policy = { ...defaultRetry, firstDelayMs: 1, maximumDelayMs: 2 };
+    const failing = repeat({ ...repetition, policy }, () => {
       attempts += 1;
       return Promise.reject(error);
     });

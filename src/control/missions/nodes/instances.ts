@@ -3,13 +3,11 @@ import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import type { InstanceId } from '../../../base/core/ids.ts';
 import type { MachineType } from '../../../base/core/model.ts';
 import type { RetryPolicy } from '../../jobs/plan.ts';
+import { briefRetry, defaultRetry } from '../../jobs/retry.ts';
 import type { Services } from '../../jobs/services.ts';
 
-/**
- * For steps that need an agent or an engine, which may be restarting. The delays add up to 10 to 19 s, because
- * an agent needs 8 s to start on a machine that has much else to do.
- */
-export const restartRetry: RetryPolicy = { attempts: 8, firstDelayMs: 300, maximumDelayMs: 5000 };
+/** For steps whose engine may be restarting: every temporary fault gets the time that the default gives to an agent. */
+export const restartRetry: RetryPolicy = { ...briefRetry, attempts: defaultRetry.attempts };
 
 /**
  * For steps that need the primary of a shard, which may fail over meanwhile. The delays add up to 45 to 90 s.
