@@ -45,18 +45,24 @@ function statement(random: Random): string {
 
 /** Conflicts, and what PostgreSQL refuses too. Its GRANT and REVOKE lock nothing, so they can meet a cascade in the row of a view. */
 const isExpected = (failure: string): boolean =>
-  /^(40|42|2BP01|23)|^XX000 tuple concurrently (updated|deleted): .*(CASCADE|GRANT|REVOKE)/.test(failure);
+  /^(40|42|2BP01|23)|^XX000 tuple concurrently (updated|deleted): (GRANT|REVOKE|.*DROP .* CASCADE)/.test(
+    failure,
+  );
 
-/** Returns the SQLSTATE and message of each transaction that has failed. */
+/** Returns the SQLSTATE, the message and the statement of each failure. */
 async function define(session: Client, random: Random): Promise<readonly string[]> {
   const failures: string[] = [];
+  let completed = 0;
+  session.connection.on('commandComplete', () => (completed += 1));
   for (let left = transactionsOfEach; left > 0; left -= 1) {
     const statements = Array.from({ length: random.pick([1, 1, 2, 3]) }, () => statement(random));
+    const script = ['BEGIN', ...statements, random.next() < 0.9 ? 'COMMIT' : 'ROLLBACK'];
+    completed = 0;
     try {
-      await session.query(`BEGIN; ${statements.join('; ')}; ${random.next() < 0.9 ? 'COMMIT' : 'ROLLBACK'}`);
+      await session.query(script.join('; '));
     } catch (error) {
       if (!(error instanceof DatabaseError)) throw error;
-      failures.push(`${error.code ?? ''} ${error.message}: ${statements.join('; ')}`);
+      failures.push(`${error.code ?? ''} ${error.message}: ${script[completed] ?? ''}`);
       await session.query('ROLLBACK');
     }
   }
