@@ -525,6 +525,8 @@ export class AgentClient {
   }
 
   #failure(call: Call, error: unknown): KlusterError {
-    return this.#unreachable(`${call.method} ${call.path}: ${errorText(error)}`);
+    // A deadline tells an agent that hangs from one that restarts. Other errors can quote a reply with secrets.
+    const cause = isDeadlineError(error) ? error : undefined;
+    return this.#unreachable(`${call.method} ${call.path}: ${errorText(error)}`, cause);
   }
 }

@@ -2,6 +2,7 @@ import { createServer, type RequestListener } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { AgentClient } from '../../../src/base/client/agent.ts';
 import { ManagerClient } from '../../../src/base/client/manager.ts';
+import { isAgentDown } from '../../../src/base/engines/faults.ts';
 
 /** A server that accepts requests and never answers, like a frozen process. */
 const silentServer = (): Promise<number> => serve(() => undefined);
@@ -22,6 +23,18 @@ test('an agent without an answer in time is unreachable', async () => {
   const port = await silentServer();
   const agent = new AgentClient({ hostaddr: '127.0.21.2', port, secret: 'x'.repeat(32), epoch: () => 1 });
   await expect(agent.about({ deadlineMs: 50 })).rejects.toMatchObject({ kind: 'agent_unreachable' });
+});
+
+test.each<[string, RequestListener, boolean]>([
+  ['hangs before its answer', () => undefined, false],
+  ['hangs within its answer', (_, response) => void response.write('{'), false],
+  ['closes the connection', ({ socket }) => void socket.destroy(), true],
+])('an agent that %s is told from one that may be restarting', async (_, listener, isDown) => {
+  const port = await serve(listener);
+  const agent = new AgentClient({ hostaddr: '127.0.21.2', port, secret: 'x'.repeat(32), epoch: () => 1 });
+  const error = await agent.about({ deadlineMs: isDown ? 30_000 : 200 }).catch((thrown: unknown) => thrown);
+  expect(error).toMatchObject({ kind: 'agent_unreachable' });
+  expect(isAgentDown(error)).toBe(isDown);
 });
 
 test('a manager without an answer in time is unreachable', async () => {

@@ -6,9 +6,11 @@ import { runOperation, type OperationHost } from '../../../../base/client/agent-
 import { errorText, KlusterError, userValuesOf } from '../../../../base/core/errors/kluster-error.ts';
 import { clusterId, type ClusterId } from '../../../../base/core/ids.ts';
 import { colonAddress, type ComputeNode } from '../../../../base/core/model.ts';
+import { isAgentDown } from '../../../../base/engines/faults.ts';
 import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
 import type { SqlSession } from '../../../../base/engines/sql.ts';
 import type { Step } from '../../../../control/jobs/plan.ts';
+import { defaultRetry } from '../../../../control/jobs/retry.ts';
 import type { Services } from '../../../../control/jobs/services.ts';
 import { readClusterAccounts } from '../../../../control/missions/nodes/accounts.ts';
 import type { Context } from '../../../../control/missions/clusters/orders.ts';
@@ -50,6 +52,7 @@ export function copyStep(key: string, copying: Copying): Step<Services> {
         return { host, error: null, complaints: await copy(context, copying, comp) };
       } catch (error) {
         context.signal.throwIfAborted();
+        if (isAgentDown(error) && context.attempt < defaultRetry.attempts) throw error;
         return { host, error: errorText(error), ...valuesField(userValuesOf(error)) };
       }
     },
