@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { KlusterError } from '../../src/base/core/errors/kluster-error.ts';
-import { clusterId } from '../../src/base/core/ids.ts';
+import { clusterId, jobId } from '../../src/base/core/ids.ts';
 import { defaultRetry } from '../../src/control/jobs/retry.ts';
 import { onCompute, servingComputeNode } from '../../src/control/missions/clusters/compute-session.ts';
 import { copyStep } from '../../src/features/backups/missions/logical/copy-step.ts';
@@ -17,7 +17,9 @@ function restore(attempt: number, error: Error): Promise<unknown> {
   const copying = { prepared: { target: 1 }, past: () => clusterId(2), item: { from: name, to: name } };
   const services = { agents: { of: () => ({ operation: () => Promise.reject(error) }) } };
   const { signal } = new AbortController();
-  return copyStep('item', partly(copying)).run(partly({ jobId: 1, path: 'item', attempt, signal, services }));
+  return copyStep('item', partly(copying)).run(
+    partly({ jobId: jobId(1), path: 'item', attempt, signal, services }),
+  );
 }
 
 const refused = new KlusterError('agent_unreachable', 'no connection');
