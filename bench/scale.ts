@@ -127,6 +127,9 @@ async function observe(subjects: Subjects, { quick }: BenchOptions): Promise<Omi
   const disturbed = await measure(subjects, async () => {
     times.push(...(await exitSome(subjects, quick ? quickExits : exits)));
   });
+  // The manager would have done other work than with real servers.
+  if (disturbed.unknownStatements.length > 0)
+    throw new Error(`the simulated servers do not know: ${disturbed.unknownStatements.join('; ')}`);
   return { steady, backups, disturbed, unhealthy, exits: times };
 }
 

@@ -29,7 +29,7 @@ export function answerOf(layout: Layout, place: NodePlace, text: string): Simula
   if (text === 'SHOW BINARY LOGS') return one({ Log_name: 'binlog.000001', File_size: '1000' });
   if (text.includes("COMMAND = 'clone'") || text.includes('FROM mysql.db'))
     return { columns: ['1'], rows: [] };
-  if (text.includes('IS NOT NULL AS held')) return one({ held: '0' });
+  if (text.includes('IS_USED_LOCK')) return one({ held: '0' });
   if (text === serverVersionQuery) return one({ version: '9.7.4' });
   if (text.includes('1000000 AS delay')) return one({ delay: '0' });
   if (text.includes('mysql.tables_priv')) return one({ granted: String(grantedTables.length) });

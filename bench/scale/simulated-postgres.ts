@@ -53,7 +53,8 @@ function rowsFor(layout: Layout, { cluster }: CompPlace, text: string): readonly
       host: hostaddr,
       port: String(port),
     }));
-  return /set_config|kluster\.cluster\(\)|set_topology|FROM pg_database/.test(text) ? [] : undefined;
+  const withoutRows = /set_config|kluster\.cluster\(\)|set_topology|FROM pg_database|FROM pg_file_settings/;
+  return withoutRows.test(text) ? [] : undefined;
 }
 
 /** One session: the login with SCRAM, which accepts any proof, and statements. */
