@@ -341,28 +341,6 @@ describe('a repartition', { timeout: jobMs }, () => {
     await expectCopied(job, 'item');
   });
 
-  it('goes on when its agent restarts between two steps', async () => {
-    const agents = installation.machines.map(({ hostaddr }) => hostaddr);
-    const startLate = async (job: number): Promise<void> => {
-      try {
-        await eventually(async () => {
-          const { steps } = await installation.client.job(job);
-          expect(steps.find(({ path }) => path.endsWith('/follow'))?.attempt).toBeGreaterThan(3);
-        }, 60_000);
-      } finally {
-        for (const agent of agents) await installation.startAgent(agent);
-      }
-    };
-    let starting = Promise.resolve();
-    const job = await repartition('restarted', async (copying) => {
-      for (const agent of agents) await installation.stopAgent(agent);
-      await run('UPDATE restarted SET n = 1');
-      starting = startLate(copying);
-    });
-    await starting;
-    await expectCopied(job, 'restarted');
-  });
-
   it('lets work on indexes wait', async () => {
     await run('CREATE TABLE coded (id int PRIMARY KEY, code text)', 'CREATE INDEX ON coded (md5(code))');
     let check = 0;
@@ -388,4 +366,26 @@ describe('a repartition', { timeout: jobMs }, () => {
     });
     await expectCopied(job, 'widened');
   });
+});
+
+it('a repartition goes on when its agent restarts between two steps', { timeout: jobMs }, async () => {
+  const agents = installation.machines.map(({ hostaddr }) => hostaddr);
+  const startLate = async (job: number): Promise<void> => {
+    try {
+      await eventually(async () => {
+        const { steps } = await installation.client.job(job);
+        expect(steps.find(({ path }) => path.endsWith('/follow'))?.attempt).toBeGreaterThan(3);
+      }, 60_000);
+    } finally {
+      for (const agent of agents) await installation.startAgent(agent);
+    }
+  };
+  let starting = Promise.resolve();
+  const job = await repartition('restarted', async (copying) => {
+    for (const agent of agents) await installation.stopAgent(agent);
+    await run('UPDATE restarted SET n = 1');
+    starting = startLate(copying);
+  });
+  await starting;
+  await expectCopied(job, 'restarted');
 });
