@@ -1,4 +1,5 @@
-import { open, type FileHandle } from 'node:fs/promises';
+import { mkdir, open, type FileHandle } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { SetupError, progress } from './report.ts';
 import { runProgram } from './run-program.ts';
 
@@ -9,6 +10,8 @@ const waitSeconds = 1200;
  * (flock(2)) belongs to the open file and ends with this process.
  */
 export async function whileLocked<T>(file: string, work: (descriptor: number) => Promise<T>): Promise<T> {
+  // A container or a chroot can lack /run/lock.
+  await mkdir(dirname(file), { recursive: true });
   const handle = await open(file, 'a', 0o644);
   try {
     if (!(await lock(handle, 0))) {
