@@ -110,6 +110,8 @@ async function check(call: Call): Promise<void> {
   const reply = await submit({ ...call, jobType: 'check_import' });
   if (!('job_id' in reply)) throw new KlusterError('internal', 'the manager answered without a job');
   if (options.watch === false) return accepted(call, reply);
+  if (options.json !== true)
+    remark(terminal, `Job ${String(reply.job_id)} checks the database. This can take minutes.`);
   const job = await watchJob(reply.job_id, { api, terminal, signal, quiet: true });
   if (job.status !== 'done') {
     if (options.json === true) printJson(terminal, job);

@@ -27,6 +27,8 @@ type Refusal = Pick<Finding, 'problem' | 'advice' | 'user_values'>;
 
 /** They say nothing about the cluster. */
 const usualNotices = /already exists, skipping|^Merging |^Moving and merging |^Text search configuration /u;
+/** They say that the trial was slow. An import defines its tables before anybody writes to them. */
+const noticesOfWaits = /only while writes to the table wait|^The copy does not wait for the replica /u;
 
 function refusalFinding(definition: Definition, refusal: Refusal, followers: readonly Definition[]): Finding {
   const common = { ...refusal, topic: 'definition', object: definition.name } as const;
@@ -69,9 +71,9 @@ const warningOf = (object: string, { problem, hint, userValues }: Remark, usual:
   ...valuesField(userValues),
 });
 
-function noticeFindings(object: string, notices: readonly Remark[]): readonly Finding[] {
+export function noticeFindings(object: string, notices: readonly Remark[]): readonly Finding[] {
   return [...new Map(notices.map((notice) => [notice.problem, notice])).values()]
-    .filter(({ problem }) => !usualNotices.test(problem))
+    .filter(({ problem }) => !usualNotices.test(problem) && !noticesOfWaits.test(problem))
     .map((notice) => warningOf(object, notice, 'Check whether this matters to applications.'));
 }
 
