@@ -88,7 +88,8 @@ async function join(context: CliContext, options: GlobalOptions & ChosenByUser):
   const ports = new FreePorts();
   try {
     if ((await becomePart(context, home, { options, ports })) === 'agent') return;
-    const completion = { home, options: { home: home.directory, cluster: false }, ports };
+    // It has no servers yet, and may be what the clusters need to work again.
+    const completion = { home, options: { home: home.directory, cluster: false, waits: false }, ports };
     await duringElection(context.interrupted, () => completeHome(context, completion));
     await beTakenIn(context, home);
   } finally {

@@ -11,17 +11,12 @@ import { printLine, remark } from '../terminal.ts';
 import { FreePorts } from '../free-port.ts';
 import { chooseConfig, type ChosenByUser } from '../up/choose-config.ts';
 import { lockHome } from '../up/lock-home.ts';
-import {
-  ensureBackupPlace,
-  ensureMachine,
-  ensureQuickstart,
-  findQuickstart,
-  waitUntilServing,
-} from '../up/quickstart.ts';
+import { ensureBackupPlace, ensureMachine, ensureQuickstart, findQuickstart } from '../up/quickstart.ts';
 import { ensureServer } from '../up/servers.ts';
 import { setUpMachine } from '../up/set-up-machine.ts';
 import { stopOutdated } from '../up/stop-outdated.ts';
 import { summary } from '../up/summary.ts';
+import { waitUntilServing } from '../up/wait-until-serving.ts';
 import { hostWithoutPort, positiveNumber } from '../option-values.ts';
 import { duringElection } from '../during-election.ts';
 
@@ -29,6 +24,8 @@ interface UpOptions extends GlobalOptions, ChosenByUser {
   readonly cluster: boolean;
   /** Whether new nodes may be placed on this machine from now on; default: yes. */
   readonly registers?: boolean;
+  /** Whether it ends only when the clusters work; default: yes. */
+  readonly waits?: boolean;
 }
 
 /**
@@ -102,7 +99,7 @@ export async function completeHome(context: CliContext, { home, options, ports }
   if (options.registers !== false) await duringElection(context.interrupted, () => register(installation));
   const cluster = options.cluster ? await ensureQuickstart(installation) : undefined;
   if (options.cluster) await ensureBackupPlace(installation);
-  await waitUntilServing(installation);
+  if (options.waits !== false) await waitUntilServing(installation);
   const changed = startedAgent || startedManager || (options.cluster && before === undefined);
   printLine(terminal, changed ? 'Kluster is up.' : 'Kluster was already up. Nothing was changed.');
   printLine(terminal, await summary({ context, home, config }, cluster));

@@ -1,10 +1,8 @@
 import { realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { Json, JsonObject } from '../../../base/core/json.ts';
-import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import type { ClusterJson, JobJson } from '../../../base/core/api/rest-types.ts';
 import type { MachineType } from '../../../base/core/model.ts';
-import { sleep } from '../../../base/core/timing.ts';
 import type { Home } from '../../manager/home.ts';
 import type { HomeConfig } from '../../manager/home-config.ts';
 import { userName, type CliContext } from '../context.ts';
@@ -13,12 +11,11 @@ import type { ManagerApi } from '../manager-api.ts';
 import { remark } from '../terminal.ts';
 import { portRanges } from './choose-config.ts';
 import { followJob } from '../follow-job.ts';
-import { duringElection } from '../during-election.ts';
 
 /** Nick name of the cluster that `kluster up` creates. */
 const quickstartName = 'quickstart';
 
-interface Installation {
+export interface Installation {
   readonly context: CliContext;
   readonly api: ManagerApi;
   readonly home: Home;
@@ -162,71 +159,4 @@ export async function ensureQuickstart(installation: Installation): Promise<Clus
   const made = await findQuickstart(api);
   if (made === undefined) throw new Error(`the job is done, but there is no cluster ${quickstartName}`);
   return made;
-}
-
-const servingDeadlineMs = 90_000;
-const pollMs = 200;
-
-/** The parts of a cluster that do not work yet, for a message. */
-function notServing(cluster: ClusterJson): readonly string[] {
-  const nodes = [...cluster.shards.flatMap((shard) => shard.nodes), ...cluster.comps];
-  const down = nodes
-    // An operator has stopped it; it is not started.
-    .filter((node) => node.status !== 'manual_stop')
-    .filter((node) => node.pid === null || node.status !== 'active')
-    .map((node) => `${node.hostaddr}:${String(node.port)} is ${node.pid === null ? 'down' : node.status}`);
-  const headless = cluster.shards
-    .filter((shard) => !shard.nodes.some((node) => node.role === 'source'))
-    .map((shard) => `${shard.shard_name} has no primary`);
-  return [...down, ...headless];
-}
-
-/**
- * The primaries that refuse writes. After a restart, the manager first verifies which node may be the
- * primary.
- */
-async function notWritable(api: ManagerApi, cluster: ClusterJson): Promise<readonly string[]> {
-  const primaries = cluster.shards.flatMap((shard) =>
-    shard.nodes.filter((node) => node.role === 'source' && node.status === 'active'),
-  );
-  const answers = await Promise.all(
-    primaries.map(async ({ hostaddr, port }) => {
-      const reply = await api.submit({
-        job_type: 'get_variable',
-        paras: { hostaddr, port, variable: 'super_read_only' },
-      });
-      const value = 'job_id' in reply ? undefined : reply.attachment?.['value'];
-      return value === 'OFF' ? [] : [`${hostaddr}:${String(port)} is read-only`];
-    }),
-  );
-  return answers.flat();
-}
-
-async function notServingNow(api: ManagerApi): Promise<readonly string[]> {
-  const { clusters } = await api.status();
-  const missing = clusters.flatMap((cluster) => notServing(cluster));
-  if (missing.length > 0) return missing;
-  try {
-    return (await Promise.all(clusters.map((cluster) => notWritable(api, cluster)))).flat();
-  } catch (error) {
-    // The first connection to a newly started node may fail.
-    if (error instanceof KlusterError && error.kind !== 'manager_unreachable') return [error.message];
-    throw error;
-  }
-}
-
-/** Waits until all nodes of the clusters work, because this takes a moment after a restart of the machine. */
-export async function waitUntilServing({ api, context }: Installation): Promise<void> {
-  const deadline = performance.now() + servingDeadlineMs;
-  for (;;) {
-    const missing = await duringElection(context.interrupted, () => notServingNow(api));
-    if (missing.length === 0) return;
-    if (performance.now() > deadline) {
-      throw new KlusterError(
-        'server_start_failed',
-        `some servers do not work after ${String(servingDeadlineMs / 1000)} s: ${missing.join('; ')}`,
-      );
-    }
-    await sleep(pollMs, context.interrupted);
-  }
 }

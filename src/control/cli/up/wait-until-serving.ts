@@ -1,0 +1,89 @@
+import type { ClusterJson, StatusJson } from '../../../base/core/api/rest-types.ts';
+import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
+import { sleep } from '../../../base/core/timing.ts';
+import { duringElection } from '../during-election.ts';
+import type { ManagerApi } from '../manager-api.ts';
+import type { Installation } from './quickstart.ts';
+
+const servingDeadlineMs = 90_000;
+const pollMs = 200;
+
+/** The parts of a cluster that do not work yet, for a message. */
+function notServing(cluster: ClusterJson): readonly string[] {
+  const nodes = [...cluster.shards.flatMap((shard) => shard.nodes), ...cluster.comps];
+  const down = nodes
+    // An operator has stopped it; it is not started.
+    .filter((node) => node.status !== 'manual_stop')
+    .filter((node) => node.pid === null || node.status !== 'active')
+    .map((node) => `${node.hostaddr}:${String(node.port)} is ${node.pid === null ? 'down' : node.status}`);
+  const headless = cluster.shards
+    .filter((shard) => !shard.nodes.some((node) => node.role === 'source'))
+    .map((shard) => `${shard.shard_name} has no primary`);
+  return [...down, ...headless];
+}
+
+/**
+ * The primaries that refuse writes. After a restart, the manager first verifies which node may be the
+ * primary.
+ */
+async function notWritable(api: ManagerApi, cluster: ClusterJson): Promise<readonly string[]> {
+  const primaries = cluster.shards.flatMap((shard) =>
+    shard.nodes.filter((node) => node.role === 'source' && node.status === 'active'),
+  );
+  const answers = await Promise.all(
+    primaries.map(async ({ hostaddr, port }) => {
+      const reply = await api.submit({
+        job_type: 'get_variable',
+        paras: { hostaddr, port, variable: 'super_read_only' },
+      });
+      const value = 'job_id' in reply ? undefined : reply.attachment?.['value'];
+      return value === 'OFF' ? [] : [`${hostaddr}:${String(port)} is read-only`];
+    }),
+  );
+  return answers.flat();
+}
+
+/** Leaves out the servers of other machines that are offline: nothing on this machine brings them back. */
+function awaited({ machines, clusters }: StatusJson, own: string): readonly ClusterJson[] {
+  const offline = new Set(
+    machines.filter(({ status }) => status === 'offline').map(({ hostaddr }) => hostaddr),
+  );
+  const isThere = ({ hostaddr }: { readonly hostaddr: string }): boolean =>
+    hostaddr === own || !offline.has(hostaddr);
+  return clusters.map((cluster) => ({
+    ...cluster,
+    comps: cluster.comps.filter(isThere),
+    shards: cluster.shards
+      .map((shard) => ({ ...shard, nodes: shard.nodes.filter(isThere) }))
+      .filter(({ nodes }) => nodes.length > 0),
+  }));
+}
+
+async function notServingNow(api: ManagerApi, own: string): Promise<readonly string[]> {
+  const clusters = awaited(await api.status(), own);
+  const missing = clusters.flatMap((cluster) => notServing(cluster));
+  if (missing.length > 0) return missing;
+  try {
+    return (await Promise.all(clusters.map((cluster) => notWritable(api, cluster)))).flat();
+  } catch (error) {
+    // The first connection to a newly started node may fail.
+    if (error instanceof KlusterError && error.kind !== 'manager_unreachable') return [error.message];
+    throw error;
+  }
+}
+
+/** Waits until all nodes of the clusters work, because this takes a moment after a restart of the machine. */
+export async function waitUntilServing({ api, context, config }: Installation): Promise<void> {
+  const deadline = performance.now() + servingDeadlineMs;
+  for (;;) {
+    const missing = await duringElection(context.interrupted, () => notServingNow(api, config.hostaddr));
+    if (missing.length === 0) return;
+    if (performance.now() > deadline) {
+      throw new KlusterError(
+        'server_start_failed',
+        `some servers do not work after ${String(servingDeadlineMs / 1000)} s: ${missing.join('; ')}`,
+      );
+    }
+    await sleep(pollMs, context.interrupted);
+  }
+}

@@ -1,0 +1,48 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { waitUntilServing } from '../../../src/control/cli/up/wait-until-serving.ts';
+import { partly } from '../../support/fakes/partly.ts';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+const addresses = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+
+interface Situation {
+  /** The machine whose servers do not run. */
+  readonly down: string;
+  readonly status: 'online' | 'offline';
+  readonly primary?: string;
+}
+
+/** How `up` on 10.0.0.1 ends. */
+async function outcome({ down, status, primary = '10.0.0.2' }: Situation): Promise<string> {
+  const nodes = addresses.map((hostaddr) => ({
+    hostaddr,
+    port: 57_001,
+    status: 'active',
+    pid: hostaddr === down ? null : 1,
+    role: hostaddr === primary ? ('source' as const) : ('replica' as const),
+  }));
+  const machines = addresses.map((hostaddr) => ({ hostaddr, status: hostaddr === down ? status : 'online' }));
+  const clusters = [{ comps: nodes, shards: [{ shard_name: 'shard_1', nodes }] }];
+  const api = {
+    status: () => Promise.resolve({ machines, clusters }),
+    submit: () => Promise.resolve({ attachment: { value: 'OFF' } }),
+  };
+  const context = { interrupted: new AbortController().signal };
+  const ended = waitUntilServing(partly({ api, context, config: { hostaddr: '10.0.0.1' } })).then(
+    () => 'up',
+    String,
+  );
+  await vi.runAllTimersAsync();
+  return ended;
+}
+
+test.each<[string, Situation, string]>([
+  ['not for a lost machine', { down: '10.0.0.3', status: 'offline' }, '^up$'],
+  ['for a living machine', { down: '10.0.0.3', status: 'online' }, '10.0.0.3:57001 is down'],
+  ['for its own machine', { down: '10.0.0.1', status: 'offline' }, '10.0.0.1:57001 is down'],
+  ['for the failover from a lost machine', { down: '10.0.0.2', status: 'offline' }, 'shard_1 has no primary'],
+])('`up` waits %s', async (_, situation, expected) => {
+  expect(await outcome(situation)).toMatch(new RegExp(expected));
+});
