@@ -322,6 +322,20 @@ describe('the metadata cluster', () => {
   );
 
   it(
+    'waits for one replica again after it had four nodes',
+    async () => {
+      const before = new Set((await metadata()).nodes.map(at));
+      await installation.done('add_nodes', { cluster_id: '-1', nodes: '1' });
+      const added = (await metadata()).nodes.find((node) => !before.has(at(node)));
+      const { hostaddr, port } = added ?? expect.fail('no node was added');
+      await installation.done('delete_node', { cluster_id: '-1', hostaddr, port: String(port) });
+      // The doctor compares the setting of the primary with the level.
+      await expectWhole(60_000);
+    },
+    jobMs,
+  );
+
+  it(
     'removes a node, but not the last replica',
     async () => {
       const [first, second] = (await metadata()).nodes.filter(({ role }) => role === 'replica');

@@ -53,6 +53,29 @@ describe('degrading', () => {
     });
   });
 
+  it.for([2, 1])(
+    'lowers a number above the level at once, while %i replicas acknowledge',
+    (acknowledgers) => {
+      const source = { ...primary, acknowledgements: 2, acknowledgers };
+      expect(
+        diagnosed({ source, replicas: [replica, acknowledgers === 2 ? replica : null] }).action,
+      ).toMatchObject({
+        kind: 'set_acknowledgements',
+        from: 2,
+        to: 1,
+      });
+    },
+  );
+
+  it('does not raise the recorded number of a degraded shard without its proof', () => {
+    const source = { ...primary, acknowledgements: 2, acknowledgers: 2 };
+    const changes = { acknowledgements: 0, degrade: on };
+    expect(diagnosed({ source, replicas: [replica, replica] }, changes).action).toMatchObject({
+      from: 0,
+      to: 1,
+    });
+  });
+
   it('does not count a connected replica that hangs, while commits wait', () => {
     const judged = (commitsWaiting: number): boolean => {
       const source = { ...primary, acknowledgers: 2, commitsWaiting };

@@ -89,8 +89,9 @@ describe('rbr', () => {
     [
       'more acknowledgements than asked for',
       [{ ...primary, acknowledgements: 2 }, replica, replica],
-      'healthy',
-      null,
+      'primary_closed',
+      'set_acknowledgements',
+      1,
     ],
     ['a replica without channel', [primary, replica, plain], 'replica_astray', 'follow', 3],
     [

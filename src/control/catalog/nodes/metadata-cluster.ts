@@ -195,7 +195,9 @@ export class MetadataCluster {
         status: 'creating',
         isAbsentHolder: false,
       }));
-      return { ...before, nodes: [...before.nodes, ...nodes] };
+      // The stored number can be from a time with more nodes, and must not count again.
+      const { acknowledgements } = shardOf(before);
+      return { ...before, acknowledgements, nodes: [...before.nodes, ...nodes] };
     }, signal);
     return added.map(
       ({ instanceId }) => record.nodes.find((node) => node.instanceId === instanceId)?.id ?? 0,

@@ -17,6 +17,15 @@ export function dueChange(shard: Acknowledging, primary: Answered): Diagnosis | 
   const replicas = acknowledgingReplicas(shard, primary);
   const usable = Math.min(replicas.length, primary.answer.acknowledgers);
   const at = colonAddress(primary.node);
+  // The level of the metadata falls when it loses a node. A degraded shard gets its number below.
+  const from = primary.answer.acknowledgements;
+  if (from > fullsyncLevel && certain >= fullsyncLevel) {
+    return {
+      state: 'primary_closed',
+      reason: `commits on ${at} wait for ${String(from)} acknowledgements instead of ${String(fullsyncLevel)}: changing this`,
+      action: { kind: 'set_acknowledgements', node: primary.node, from, to: fullsyncLevel },
+    };
+  }
   if (isStarved(shard, primary)) {
     const to = Math.min(usable, needed(shard, primary) - 1);
     if (!degrade.enabled || starvedMs < degrade.afterSeconds * 1000) return null;
