@@ -48,11 +48,11 @@ export function copyStep(key: string, copying: Copying): Step<Services> {
       const target = clusterId(copying.prepared.target);
       const comp = await servingComputeNode(context, target);
       const host = colonAddress(comp);
+      if (context.attempt < defaultRetry.attempts) await failIfAgentIsDown(context, comp);
       try {
         return { host, error: null, complaints: await copy(context, copying, comp) };
       } catch (error) {
         context.signal.throwIfAborted();
-        if (isAgentDown(error) && context.attempt < defaultRetry.attempts) throw error;
         return { host, error: errorText(error), ...valuesField(userValuesOf(error)) };
       }
     },
@@ -66,6 +66,19 @@ export function copyStep(key: string, copying: Copying): Step<Services> {
 
 const operationKey = ({ jobId, path }: Context): string =>
   `tables-${String(jobId)}-${path.replaceAll('/', '.')}`;
+
+/**
+ * Lets the step be repeated while the agent restarts. A later failure must not do this: it drops the tables, and an agent that
+ * still knows its load would then report success.
+ */
+async function failIfAgentIsDown(context: Context, comp: ComputeNode): Promise<void> {
+  try {
+    await isKnown(context.services.agents.of(comp), operationKey(context), context.signal);
+  } catch (error) {
+    // The copy meets the other errors again, and reports them.
+    if (isAgentDown(error)) throw error;
+  }
+}
 
 const noSuchDatabase = '3D000';
 
