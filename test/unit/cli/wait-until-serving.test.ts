@@ -11,17 +11,16 @@ interface Situation {
   /** The machine whose servers do not run. */
   readonly down: string;
   readonly status: 'online' | 'offline';
-  readonly primary?: string;
 }
 
 /** How `up` on 10.0.0.1 ends. */
-async function outcome({ down, status, primary = '10.0.0.2' }: Situation): Promise<string> {
+async function outcome({ down, status }: Situation): Promise<string> {
   const nodes = addresses.map((hostaddr) => ({
     hostaddr,
     port: 57_001,
     status: 'active',
     pid: hostaddr === down ? null : 1,
-    role: hostaddr === primary ? ('source' as const) : ('replica' as const),
+    role: hostaddr === '10.0.0.2' ? ('source' as const) : ('replica' as const),
   }));
   const machines = addresses.map((hostaddr) => ({ hostaddr, status: hostaddr === down ? status : 'online' }));
   const clusters = [{ comps: nodes, shards: [{ shard_name: 'shard_1', nodes }] }];
@@ -29,9 +28,11 @@ async function outcome({ down, status, primary = '10.0.0.2' }: Situation): Promi
     status: () => Promise.resolve({ machines, clusters }),
     submit: () => Promise.resolve({ attachment: { value: 'OFF' } }),
   };
-  const context = { interrupted: new AbortController().signal };
+  const said: string[] = [];
+  const terminal = { stderr: { write: (text: string) => said.push(text) > 0 } };
+  const context = { interrupted: new AbortController().signal, terminal };
   const ended = waitUntilServing(partly({ api, context, config: { hostaddr: '10.0.0.1' } })).then(
-    () => 'up',
+    () => `${said.join('')}up`,
     String,
   );
   await vi.runAllTimersAsync();
@@ -39,10 +40,14 @@ async function outcome({ down, status, primary = '10.0.0.2' }: Situation): Promi
 }
 
 test.each<[string, Situation, string]>([
-  ['not for a lost machine', { down: '10.0.0.3', status: 'offline' }, '^up$'],
+  ['not for a lost machine', { down: '10.0.0.3', status: 'offline' }, '^not waiting for 10.0.0.3: .*\nup$'],
   ['for a living machine', { down: '10.0.0.3', status: 'online' }, '10.0.0.3:57001 is down'],
   ['for its own machine', { down: '10.0.0.1', status: 'offline' }, '10.0.0.1:57001 is down'],
-  ['for the failover from a lost machine', { down: '10.0.0.2', status: 'offline' }, 'shard_1 has no primary'],
+  [
+    'not for a primary on a lost machine',
+    { down: '10.0.0.2', status: 'offline' },
+    '^not waiting for 10.0.0.2: .*\nup$',
+  ],
 ])('`up` waits %s', async (_, situation, expected) => {
   expect(await outcome(situation)).toMatch(new RegExp(expected));
 });

@@ -1,19 +1,23 @@
-import type { ClusterJson, StatusJson } from '../../../base/core/api/rest-types.ts';
+import type { ClusterJson } from '../../../base/core/api/rest-types.ts';
 import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { sleep } from '../../../base/core/timing.ts';
 import { duringElection } from '../during-election.ts';
 import type { ManagerApi } from '../manager-api.ts';
+import { remark } from '../terminal.ts';
 import type { Installation } from './quickstart.ts';
 
 const servingDeadlineMs = 90_000;
 const pollMs = 200;
 
+/** Other machines that are offline. Nothing on this machine brings their servers back, so nobody waits for them. */
+type Lost = readonly string[];
+
 /** The parts of a cluster that do not work yet, for a message. */
-function notServing(cluster: ClusterJson): readonly string[] {
+function notServing(cluster: ClusterJson, lost: Lost): readonly string[] {
   const nodes = [...cluster.shards.flatMap((shard) => shard.nodes), ...cluster.comps];
   const down = nodes
     // An operator has stopped it; it is not started.
-    .filter((node) => node.status !== 'manual_stop')
+    .filter((node) => node.status !== 'manual_stop' && !lost.includes(node.hostaddr))
     .filter((node) => node.pid === null || node.status !== 'active')
     .map((node) => `${node.hostaddr}:${String(node.port)} is ${node.pid === null ? 'down' : node.status}`);
   const headless = cluster.shards
@@ -26,9 +30,11 @@ function notServing(cluster: ClusterJson): readonly string[] {
  * The primaries that refuse writes. After a restart, the manager first verifies which node may be the
  * primary.
  */
-async function notWritable(api: ManagerApi, cluster: ClusterJson): Promise<readonly string[]> {
+async function notWritable(api: ManagerApi, cluster: ClusterJson, lost: Lost): Promise<readonly string[]> {
   const primaries = cluster.shards.flatMap((shard) =>
-    shard.nodes.filter((node) => node.role === 'source' && node.status === 'active'),
+    shard.nodes.filter(
+      (node) => node.role === 'source' && node.status === 'active' && !lost.includes(node.hostaddr),
+    ),
   );
   const answers = await Promise.all(
     primaries.map(async ({ hostaddr, port }) => {
@@ -43,28 +49,15 @@ async function notWritable(api: ManagerApi, cluster: ClusterJson): Promise<reado
   return answers.flat();
 }
 
-/** Leaves out the servers of other machines that are offline: nothing on this machine brings them back. */
-function awaited({ machines, clusters }: StatusJson, own: string): readonly ClusterJson[] {
-  const offline = new Set(
-    machines.filter(({ status }) => status === 'offline').map(({ hostaddr }) => hostaddr),
-  );
-  const isThere = ({ hostaddr }: { readonly hostaddr: string }): boolean =>
-    hostaddr === own || !offline.has(hostaddr);
-  return clusters.map((cluster) => ({
-    ...cluster,
-    comps: cluster.comps.filter(isThere),
-    shards: cluster.shards
-      .map((shard) => ({ ...shard, nodes: shard.nodes.filter(isThere) }))
-      .filter(({ nodes }) => nodes.length > 0),
-  }));
-}
-
-async function notServingNow(api: ManagerApi, own: string): Promise<readonly string[]> {
-  const clusters = awaited(await api.status(), own);
-  const missing = clusters.flatMap((cluster) => notServing(cluster));
+async function notServingNow(
+  api: ManagerApi,
+  clusters: readonly ClusterJson[],
+  lost: Lost,
+): Promise<readonly string[]> {
+  const missing = clusters.flatMap((cluster) => notServing(cluster, lost));
   if (missing.length > 0) return missing;
   try {
-    return (await Promise.all(clusters.map((cluster) => notWritable(api, cluster)))).flat();
+    return (await Promise.all(clusters.map((cluster) => notWritable(api, cluster, lost)))).flat();
   } catch (error) {
     // The first connection to a newly started node may fail.
     if (error instanceof KlusterError && error.kind !== 'manager_unreachable') return [error.message];
@@ -72,12 +65,27 @@ async function notServingNow(api: ManagerApi, own: string): Promise<readonly str
   }
 }
 
+async function look(api: ManagerApi, own: string): Promise<{ lost: Lost; missing: readonly string[] }> {
+  const { machines, clusters } = await api.status();
+  const lost = machines.flatMap(({ hostaddr, status }) =>
+    status === 'offline' && hostaddr !== own ? hostaddr : [],
+  );
+  return { lost, missing: await notServingNow(api, clusters, lost) };
+}
+
 /** Waits until all nodes of the clusters work, because this takes a moment after a restart of the machine. */
 export async function waitUntilServing({ api, context, config }: Installation): Promise<void> {
   const deadline = performance.now() + servingDeadlineMs;
   for (;;) {
-    const missing = await duringElection(context.interrupted, () => notServingNow(api, config.hostaddr));
-    if (missing.length === 0) return;
+    const { lost, missing } = await duringElection(context.interrupted, () => look(api, config.hostaddr));
+    if (missing.length === 0) {
+      if (lost.length > 0)
+        remark(
+          context.terminal,
+          `not waiting for ${lost.join(', ')}: no agent answers there. \`kluster status\` shows what is missing`,
+        );
+      return;
+    }
     if (performance.now() > deadline) {
       throw new KlusterError(
         'server_start_failed',
