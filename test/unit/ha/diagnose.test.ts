@@ -89,7 +89,7 @@ describe('rbr', () => {
     [
       'more acknowledgements than asked for',
       [{ ...primary, acknowledgements: 2 }, replica, replica],
-      'primary_closed',
+      'primary_degraded',
       'set_acknowledgements',
       1,
     ],

@@ -91,7 +91,7 @@ function record(
   const step: ShardStep = {
     switchType: 'degrade',
     task: `${String(shard.id)}-degrade-${String(Date.now())}`,
-    step: to < from ? 'degrade' : 'restore',
+    step: to < Math.min(from, shard.fullsyncLevel) ? 'degrade' : 'restore',
     text: `commits on ${colonAddress(node)} wait for ${String(to)} instead of ${String(from)} acknowledgements`,
     old: node,
   };

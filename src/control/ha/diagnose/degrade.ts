@@ -21,7 +21,7 @@ export function dueChange(shard: Acknowledging, primary: Answered): Diagnosis | 
   const from = primary.answer.acknowledgements;
   if (from > fullsyncLevel && certain >= fullsyncLevel) {
     return {
-      state: 'primary_closed',
+      state: isStarved(shard, primary) ? 'primary_starved' : 'primary_degraded',
       reason: `commits on ${at} wait for ${String(from)} acknowledgements instead of ${String(fullsyncLevel)}: changing this`,
       action: { kind: 'set_acknowledgements', node: primary.node, from, to: fullsyncLevel },
     };

@@ -38,9 +38,8 @@ export const shardStates = {
     action: 'failover',
   },
   primary_closed: {
-    meaning:
-      'the primary is read-only, as after every start, and enough replicas receive from it. Or its commits wait for a wrong number of replicas',
-    action: 'it executes what it has received, and then accepts writes with the right number',
+    meaning: 'the primary is read-only, as after every start, and enough replicas receive from it',
+    action: 'it executes what it has received, and then accepts writes',
   },
   primary_held: {
     meaning: '(rbr) the primary is read-only, and too few replicas receive from it to acknowledge commits',
@@ -79,7 +78,7 @@ export const shardStates = {
     action: 'after `conf_degrade_time` commits wait for fewer acknowledgements',
   },
   primary_degraded: {
-    meaning: '(rbr) commits wait for fewer acknowledgements than `fullsync_level`',
+    meaning: '(rbr) commits wait for fewer acknowledgements than `fullsync_level`, or for more',
     action: 'when more replicas have all transactions, commits wait for them again',
   },
   group_forked: {
