@@ -73,6 +73,28 @@ describe('kinds of tables', () => {
     await cluster.whileWriting(table, () => rewrite(`ALTER TABLE ${table} ${changes}`, touch(table)));
   });
 
+  it('waits for a manager that is away for some seconds, while others write', async () => {
+    await cluster.create('patient');
+    const [session, writer] = [await cluster.session(), await cluster.session()];
+    const notices: unknown[] = [];
+    session.on('notice', ({ message }) => notices.push(message));
+    await installation.stopManager();
+    const changed = session.query(retype('patient'));
+    try {
+      const hasWaited = "SELECT phase FROM kluster.table_changes WHERE started_at < now() - interval '8 s'";
+      const rows = async () => (await writer.query(hasWaited)).rows;
+      await expect.poll(rows, { timeout: 30_000 }).toEqual([{ phase: 'waiting for the job' }]);
+      expect((await writer.query('DELETE FROM patient WHERE id = 1')).rowCount).toBe(1);
+    } finally {
+      await installation.startManager();
+    }
+    await changed;
+    expect(notices).toEqual([]);
+    expect(await cluster.row('SELECT count(*)::int AS n FROM patient WHERE code = id')).toEqual({
+      n: tableRows - 1,
+    });
+  });
+
   it('is locked if no manager answers', async () => {
     await cluster.create('alone');
     const session = await cluster.session();

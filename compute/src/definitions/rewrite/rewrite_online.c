@@ -38,9 +38,11 @@
 #include "table/dump.h"
 #include "table/part.h"
 
-/* Time for a manager to start the job, and then for the agent to begin. */
-#define ACCEPT_MILLISECONDS 3000
-#define BEGIN_MILLISECONDS 30000
+/*
+ * Time for a manager to start the job, and for its agent to begin. It outlasts an election on busy machines: the wait holds up no reader
+ * or writer, but giving up locks them out for the whole copy.
+ */
+#define BEGIN_MILLISECONDS 60000
 
 /* Time without any order; as long as the job waits for a server. */
 #define SILENT_MILLISECONDS 900000
@@ -393,7 +395,6 @@ serve_or_fail(Online *online, const Stage *stage)
 static bool
 begin_job(Online *online)
 {
-	static const Stage waiting = {.end = "begin", .milliseconds = ACCEPT_MILLISECONDS};
 	static const Stage beginning = {.end = "begin", .milliseconds = BEGIN_MILLISECONDS};
 	bool is_asked;
 	const char *refusal;
@@ -403,7 +404,7 @@ begin_job(Online *online)
 	online->orders = kluster_begin_orders(online->rewrites);
 	kluster_address_mailbox(online->mailbox, kluster_progress_token());
 	is_asked = kluster_progress_request(kluster_mailbox_number(online->mailbox));
-	if (is_asked && (serve(online, &waiting) || (kluster_progress_job() != 0 && serve(online, &beginning))))
+	if (is_asked && serve(online, &beginning))
 		return true;
 	refusal = kluster_progress_refusal();
 	if (kluster_online_rewrites_only)

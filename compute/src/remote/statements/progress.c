@@ -51,7 +51,6 @@ static struct
 	TimestampTz begun;
 	TimestampTz next;
 	bool has_row;
-	uint64 job; /* 0: none yet */
 	bool is_cancelled;
 	char failure[512]; /* of the job */
 } progress;
@@ -121,7 +120,7 @@ read_answer(void)
 {
 	KlusterResult *result =
 		kluster_query(kluster_metadata_connection(),
-					  psprintf("SELECT is_cancelled, failure, job_id FROM %s WHERE token = " UINT64_FORMAT,
+					  psprintf("SELECT is_cancelled, failure FROM %s WHERE token = " UINT64_FORMAT,
 							   changes(), progress.token));
 	char **values;
 	unsigned long *lengths;
@@ -129,7 +128,6 @@ read_answer(void)
 	while (kluster_fetch(result, &values, &lengths))
 	{
 		progress.is_cancelled = values[0][0] == '1';
-		progress.job = values[2] == NULL ? 0 : strtoull(values[2], NULL, 10);
 		if (values[1] != NULL)
 			strlcpy(progress.failure, values[1],
 					pg_mbcliplen(values[1], (int) lengths[1], sizeof(progress.failure) - 1) + 1);
@@ -252,14 +250,6 @@ uint64
 kluster_progress_token(void)
 {
 	return progress.token;
-}
-
-uint64
-kluster_progress_job(void)
-{
-	if (progress.job == 0)
-		try_write_row("running");
-	return progress.job;
 }
 
 bool

@@ -34,9 +34,6 @@ extern uint64 kluster_progress_token(void);
 /* Asks for a job that gives orders through a mailbox (rewrite_orders.h). False if no manager of the cluster knows such jobs. */
 extern bool kluster_progress_request(uint32 mailbox);
 
-/* The id of the job; 0 if no manager has started one yet. */
-extern uint64 kluster_progress_job(void);
-
 /* Why the job cannot help; NULL as long as it may. Raises an error if it was cancelled. */
 extern char *kluster_progress_refusal(void);
 
