@@ -102,6 +102,7 @@ describe('kinds of tables', () => {
     session.on('notice', ({ message }) => notices.push(message));
     await installation.stopManager();
     try {
+      await session.query("SET kluster.rewrite_job_timeout = '1s'");
       await session.query(retype('alone'));
     } finally {
       await installation.startManager();

@@ -58,6 +58,8 @@ export async function computeNodeSettings(
       // Plans are compared with those of a PostgreSQL without pg_stat_statements, which shows no identifiers.
       'compute_query_id=regress',
       'enable_partitionwise_aggregate=on',
+      // No manager runs.
+      'kluster.rewrite_job_timeout=100ms',
       ...(distributesBy === undefined
         ? []
         : [`kluster.distribute_for_tests=${distributesBy}`, 'kluster.partitions=3']),

@@ -23,6 +23,7 @@ bool kluster_special_values = true;
 int kluster_long_build_rows = 500000;
 bool kluster_online_rewrites = true;
 bool kluster_online_rewrites_only = false;
+int kluster_rewrite_job_timeout = 60000;
 char *kluster_write_pass = NULL;
 
 /* Installations of earlier versions set it, for example in the address that an application uses. */
@@ -86,6 +87,10 @@ kluster_define_ddl_settings(void)
 	DefineCustomBoolVariable("kluster.online_rewrites_only",
 							 "A rewrite that finds no job fails, instead of locking its table.", NULL,
 							 &kluster_online_rewrites_only, false, PGC_USERSET, 0, NULL, NULL, NULL);
+	DefineCustomIntVariable("kluster.rewrite_job_timeout",
+							"Time that a rewrite waits for its job, before it locks its table or fails.",
+							NULL, &kluster_rewrite_job_timeout, 60000, 100, 3600000, PGC_USERSET, GUC_UNIT_MS,
+							NULL, NULL, NULL);
 	DefineCustomBoolVariable("kluster.special_values", "New columns get room for NaN and the infinities.",
 							 "Otherwise date, timestamp(p) and numeric(p,s) have the smaller types of MySQL.",
 							 &kluster_special_values, true, PGC_USERSET, 0, NULL, NULL, NULL);

@@ -63,6 +63,12 @@ extern int kluster_long_build_rows;
 extern bool kluster_online_rewrites;
 extern bool kluster_online_rewrites_only;
 
+/*
+ * In ms; for a manager to start the job of a rewrite, and for its agent to begin. The default outlasts an election on busy machines: the wait
+ * holds up no reader or writer, but giving up locks them out for the whole copy.
+ */
+extern int kluster_rewrite_job_timeout;
+
 /* See definitions/write_gate/write_gate.h. Empty: none. */
 extern char *kluster_write_pass;
 

@@ -38,12 +38,6 @@
 #include "table/dump.h"
 #include "table/part.h"
 
-/*
- * Time for a manager to start the job, and for its agent to begin. It outlasts an election on busy machines: the wait holds up no reader
- * or writer, but giving up locks them out for the whole copy.
- */
-#define BEGIN_MILLISECONDS 60000
-
 /* Time without any order; as long as the job waits for a server. */
 #define SILENT_MILLISECONDS 900000
 
@@ -395,7 +389,7 @@ serve_or_fail(Online *online, const Stage *stage)
 static bool
 begin_job(Online *online)
 {
-	static const Stage beginning = {.end = "begin", .milliseconds = BEGIN_MILLISECONDS};
+	const Stage beginning = {.end = "begin", .milliseconds = kluster_rewrite_job_timeout};
 	bool is_asked;
 	const char *refusal;
 

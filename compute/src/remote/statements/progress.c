@@ -120,8 +120,8 @@ read_answer(void)
 {
 	KlusterResult *result =
 		kluster_query(kluster_metadata_connection(),
-					  psprintf("SELECT is_cancelled, failure FROM %s WHERE token = " UINT64_FORMAT,
-							   changes(), progress.token));
+					  psprintf("SELECT is_cancelled, failure FROM %s WHERE token = " UINT64_FORMAT, changes(),
+							   progress.token));
 	char **values;
 	unsigned long *lengths;
 
