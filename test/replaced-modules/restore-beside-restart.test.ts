@@ -3,6 +3,7 @@ import { KlusterError } from '../../src/base/core/errors/kluster-error.ts';
 import { clusterId, jobId } from '../../src/base/core/ids.ts';
 import { defaultRetry } from '../../src/control/jobs/retry.ts';
 import { onCompute, servingComputeNode } from '../../src/control/missions/clusters/compute-session.ts';
+import { readClusterAccounts } from '../../src/control/missions/nodes/accounts.ts';
 import { copyStep } from '../../src/features/backups/missions/logical/copy-step.ts';
 import { partly } from '../support/fakes/partly.ts';
 
@@ -40,4 +41,36 @@ test('a table is given up if the agent fails later, because its rows may have be
 
 test('any other error gives the table up at once', async () => {
   expect(await restore(1, new KlusterError('agent_refused', 'no'))).toMatchObject({ error: 'no' });
+});
+
+test.each([
+  ['is still there', [{ schema: 'public', name: 'item', kind: 'f' }], null],
+  ['was dropped meanwhile', [], expect.stringContaining('its tables were dropped') as string],
+])('an agent reports the earlier load of a table that %s', async (_, rows, error) => {
+  const name = { database: 'shop', schema: 'public', table: 'item' };
+  vi.mocked(servingComputeNode).mockResolvedValue(partly({ hostaddr: '127.0.0.1', port: 1 }));
+  vi.mocked(readClusterAccounts).mockResolvedValue(partly({ compute_superuser: {} }));
+  vi.mocked(onCompute)
+    .mockResolvedValueOnce({ tables: [{ ...name, hasRows: true }], parts: [], sequences: [] })
+    .mockImplementationOnce((_context, _comp, _database, work) =>
+      work(partly({ rows: () => Promise.resolve(rows) })),
+    )
+    .mockResolvedValue(undefined);
+  const done = () => Promise.resolve({ state: 'done' as const, error: null, result: { complaints: [] } });
+  const services = {
+    agents: { of: () => ({ operation: done, beginOperation: done, seal: () => '' }) },
+    catalog: {
+      database: { read: () => Promise.resolve([[], []]) },
+      readComputeNodes: () => Promise.resolve([]),
+    },
+  };
+  const copying = {
+    prepared: { target: 1 },
+    past: () => clusterId(2),
+    pastShards: () => [],
+    item: { from: name, to: name },
+  };
+  const { signal } = new AbortController();
+  const context = { jobId: jobId(1), path: 'item', attempt: 2, signal, services };
+  expect(await copyStep('item', partly(copying)).run(partly(context))).toMatchObject({ error });
 });

@@ -1,7 +1,7 @@
 import { Check, Parse } from 'typebox/value';
 import { valuesField } from '../../../../base/core/user-values.ts';
 import { CopiedTables } from '../../core/operations.ts';
-import { shownTables, tablesText } from '../../../../base/core/parameters/table-name.ts';
+import { shownTables, tablesText, type NamedTables } from '../../../../base/core/parameters/table-name.ts';
 import { runOperation, type OperationHost } from '../../../../base/client/agent-operation.ts';
 import { errorText, KlusterError, userValuesOf } from '../../../../base/core/errors/kluster-error.ts';
 import { clusterId, type ClusterId } from '../../../../base/core/ids.ts';
@@ -21,7 +21,7 @@ import {
 } from '../../../../control/missions/clusters/compute-session.ts';
 import { copiedItem, type LogicalRestorePrepared, type RestoredItem } from './prepared.ts';
 import { makeWay, partsOf, removeUnguarded, renameTables } from './restored-tables.ts';
-import { freeSequencesOf, tablesOf } from '../../engines/named-tables.ts';
+import { freeSequencesOf, tablesOf, type FoundTable } from '../../engines/named-tables.ts';
 import { dropGuardedTables, guardPrefix } from '../../engines/restore-guard.ts';
 
 const deadlineMs = 24 * 3_600_000;
@@ -155,6 +155,7 @@ async function copy(context: Context, copying: Copying, to: ComputeNode): Promis
   try {
     const operation = { key, kind: 'copy-tables', request, onProgress: context.work };
     const { complaints } = Parse(CopiedTables, await runOperation(host, operation, signal));
+    await onTarget((session) => requireLoaded(session, wanted, tables));
     // E.g. a foreign key to a table that was not restored.
     if (complaints.length > 0)
       await context.note(
@@ -169,6 +170,21 @@ async function copy(context: Context, copying: Copying, to: ComputeNode): Promis
       await onTarget((session) => removeUnguarded(session, [...tables, ...parts, ...sequences]));
     throw error;
   }
+}
+
+/** An interrupted attempt can drop the tables while their agent is away. The agent then still reports its load as done. */
+async function requireLoaded(
+  session: SqlSession,
+  wanted: NamedTables,
+  loaded: readonly FoundTable[],
+): Promise<void> {
+  const nameOf = ({ schema, table }: FoundTable): string => JSON.stringify([schema, table]);
+  const present = new Set((await tablesOf(session, wanted)).map(nameOf));
+  if (loaded.length === 0 || loaded.some((table) => present.has(nameOf(table)))) return;
+  throw new KlusterError(
+    'program_failed',
+    `the load of ${tablesText(wanted)} was interrupted, and its tables were dropped`,
+  );
 }
 
 async function isKnown(host: OperationHost, key: string, signal: AbortSignal): Promise<boolean> {
