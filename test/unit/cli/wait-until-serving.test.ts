@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { KlusterError } from '../../../src/base/core/errors/kluster-error.ts';
 import { waitUntilServing } from '../../../src/control/cli/up/wait-until-serving.ts';
 import { partly } from '../../support/fakes/partly.ts';
 
@@ -11,10 +12,12 @@ interface Situation {
   /** The machine whose servers do not run. */
   readonly down: string;
   readonly status: 'online' | 'offline';
+  /** Whether the primary, on 10.0.0.2, does not answer the manager either. */
+  readonly isSilent?: true;
 }
 
 /** How `up` on 10.0.0.1 ends. */
-async function outcome({ down, status }: Situation): Promise<string> {
+async function outcome({ down, status, isSilent }: Situation): Promise<string> {
   const nodes = addresses.map((hostaddr) => ({
     hostaddr,
     port: 57_001,
@@ -26,7 +29,10 @@ async function outcome({ down, status }: Situation): Promise<string> {
   const clusters = [{ comps: nodes, shards: [{ shard_name: 'shard_1', nodes }] }];
   const api = {
     status: () => Promise.resolve({ machines, clusters }),
-    submit: () => Promise.resolve({ attachment: { value: 'OFF' } }),
+    submit: () =>
+      isSilent
+        ? Promise.reject(new KlusterError('engine_sql', 'no primary answers'))
+        : Promise.resolve({ attachment: { value: 'OFF' } }),
   };
   const said: string[] = [];
   const terminal = { stderr: { write: (text: string) => said.push(text) > 0 } };
@@ -44,9 +50,14 @@ test.each<[string, Situation, string]>([
   ['for a living machine', { down: '10.0.0.3', status: 'online' }, '10.0.0.3:57001 is down'],
   ['for its own machine', { down: '10.0.0.1', status: 'offline' }, '10.0.0.1:57001 is down'],
   [
-    'not for a primary on a lost machine',
+    'not for the agent of a working primary',
     { down: '10.0.0.2', status: 'offline' },
     '^not waiting for 10.0.0.2: .*\nup$',
+  ],
+  [
+    'for a failover',
+    { down: '10.0.0.2', status: 'offline', isSilent: true },
+    'no primary answers; no agent answers on 10.0.0.2',
   ],
 ])('`up` waits %s', async (_, situation, expected) => {
   expect(await outcome(situation)).toMatch(new RegExp(expected));

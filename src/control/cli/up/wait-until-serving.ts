@@ -28,14 +28,12 @@ function notServing(cluster: ClusterJson, lost: Lost): readonly string[] {
 
 /**
  * The primaries that refuse writes. After a restart, the manager first verifies which node may be the
- * primary.
+ * primary. One on a lost machine is asked too, because a failover may be under way.
  */
 async function notWritable(api: ManagerApi, cluster: ClusterJson, lost: Lost): Promise<readonly string[]> {
-  const primaries = cluster.shards.flatMap((shard) =>
-    shard.nodes.filter(
-      (node) => node.role === 'source' && node.status === 'active' && !lost.includes(node.hostaddr),
-    ),
-  );
+  const primaries = cluster.shards
+    .filter(({ nodes }) => nodes.some(({ hostaddr }) => !lost.includes(hostaddr)))
+    .flatMap(({ nodes }) => nodes.filter((node) => node.role === 'source' && node.status === 'active'));
   const answers = await Promise.all(
     primaries.map(async ({ hostaddr, port }) => {
       const reply = await api.submit({
@@ -87,9 +85,10 @@ export async function waitUntilServing({ api, context, config }: Installation): 
       return;
     }
     if (performance.now() > deadline) {
+      const reasons = [...missing, ...lost.map((hostaddr) => `no agent answers on ${hostaddr}`)];
       throw new KlusterError(
         'server_start_failed',
-        `some servers do not work after ${String(servingDeadlineMs / 1000)} s: ${missing.join('; ')}`,
+        `some servers do not work after ${String(servingDeadlineMs / 1000)} s: ${reasons.join('; ')}`,
       );
     }
     await sleep(pollMs, context.interrupted);

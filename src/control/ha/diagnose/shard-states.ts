@@ -38,8 +38,10 @@ export const shardStates = {
     action: 'failover',
   },
   primary_closed: {
-    meaning: 'the primary is read-only, as after every start, and enough replicas receive from it',
-    action: 'it executes what it has received, and then accepts writes',
+    meaning:
+      'the primary is read-only, as after every start, and enough replicas receive from it. Or its commits wait for too few of them',
+    action:
+      'it executes what it has received, and then accepts writes with the right number of acknowledgements',
   },
   primary_held: {
     meaning: '(rbr) the primary is read-only, and too few replicas receive from it to acknowledge commits',
