@@ -179,6 +179,9 @@ export class EtcdMember {
       anyPeerAddressFlag(version),
       `--heartbeat-interval=${String(heartbeatMs)}`,
       `--election-timeout=${String(electionMs)}`,
+      // With it, etcd takes no member while another one is lost. A new one votes only when it has caught up, and
+      // raft_mission removes none that the majority needs.
+      '--strict-reconfig-check=false',
       '--auto-compaction-mode=revision',
       '--auto-compaction-retention=1000',
       '--log-level=warn',

@@ -17,10 +17,7 @@ import type { ManagerPlace } from './election.ts';
 import type { Group } from './group.ts';
 
 const readyAnswer = Type.Object({ isMember: Type.Literal(true) });
-/**
- * In ms; etcd refuses further changes for some seconds after each change, and a new member must catch up
- * first.
- */
+/** In ms; a new member must catch up, and an etcd that an earlier version has started refuses changes for some seconds after each. */
 const changeMs = 30_000;
 /** In ms; candidates announce themselves once a second. */
 const announcementMs = 4000;

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { Channel } from '../../../src/control/leadership/channel.ts';
 import {
   certificateFiles,
@@ -175,4 +175,29 @@ it('managers are taken in, and one leads at any time', async () => {
   expect(survivor.leaderLease.epoch).toBe(101);
   expect(await new Membership(first.group).members()).toHaveLength(1);
   await survivor.leaderLease.resign();
+}, 120_000);
+
+it('a manager is taken in while one of three is lost', async () => {
+  const directory = await scratchDirectory();
+  const seat = (host: number, phase: 'member' | 'waiting') => {
+    const made = new GroupSeat(`127.0.73.${String(host)}`, join(directory, String(host)), phase);
+    onTestFinished(() => made.end());
+    return made;
+  };
+  const [first, lost] = [seat(21, 'member'), seat(22, 'waiting')];
+  const authority = await first.open();
+  const membership = new Membership(first.group);
+  const add = async (joining: GroupSeat): Promise<void> => {
+    joining.state = { ...joining.state, managers: [first.group.self] };
+    await joining.open(authority);
+    await membership.add(joining.group.self, signal);
+  };
+  await add(lost);
+  await add(seat(23, 'waiting'));
+  const gone = lost.group.self;
+  await lost.end();
+  await add(seat(24, 'waiting'));
+  await membership.remove(gone, signal);
+  const readiness = async () => [...(await membership.readiness()).values()];
+  await expect.poll(readiness, { timeout: 10_000 }).toEqual([true, true, true]);
 }, 120_000);
