@@ -43,15 +43,27 @@ test('any other error gives the table up at once', async () => {
   expect(await restore(1, new KlusterError('agent_refused', 'no'))).toMatchObject({ error: 'no' });
 });
 
+const dropped: unknown = expect.stringContaining('1 of the loaded tables');
+
+// The kinds of relations, as in pg_class.
 test.each([
-  ['is still there', [{ schema: 'public', name: 'item', kind: 'f' }], null],
-  ['was dropped meanwhile', [], expect.stringContaining('its tables were dropped') as string],
-])('an agent reports the earlier load of a table that %s', async (_, rows, error) => {
+  ['a table that is still there', ['f'], ['f'], null],
+  ['a table that was dropped', ['f'], [], dropped],
+  ['two tables, of which one was dropped', ['f', 'f'], ['f'], dropped],
+  ['a view that is there, and a table that was dropped', ['v', 'f'], ['v'], dropped],
+  ['a view that could not be defined', ['v'], [], null],
+])('an agent reports the earlier load of %s', async (_, loaded, present, error) => {
+  const tables = loaded.map((kind, index) => ({
+    schema: 'public',
+    table: `t${String(index)}`,
+    hasRows: kind === 'f',
+  }));
+  const rows = present.map((kind, index) => ({ schema: 'public', name: `t${String(index)}`, kind }));
   const name = { database: 'shop', schema: 'public', table: 'item' };
   vi.mocked(servingComputeNode).mockResolvedValue(partly({ hostaddr: '127.0.0.1', port: 1 }));
   vi.mocked(readClusterAccounts).mockResolvedValue(partly({ compute_superuser: {} }));
   vi.mocked(onCompute)
-    .mockResolvedValueOnce({ tables: [{ ...name, hasRows: true }], parts: [], sequences: [] })
+    .mockResolvedValueOnce({ tables, parts: [], sequences: [] })
     .mockImplementationOnce((_context, _comp, _database, work) =>
       work(partly({ rows: () => Promise.resolve(rows) })),
     )

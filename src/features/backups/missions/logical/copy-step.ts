@@ -172,19 +172,22 @@ async function copy(context: Context, copying: Copying, to: ComputeNode): Promis
   }
 }
 
-/** An interrupted attempt can drop the tables while their agent is away. The agent then still reports its load as done. */
+/**
+ * An interrupted attempt can drop tables while their agent is away. The agent then still reports its load as done. Only tables with rows
+ * count, because a view may need tables that are not restored.
+ */
 async function requireLoaded(
   session: SqlSession,
   wanted: NamedTables,
   loaded: readonly FoundTable[],
 ): Promise<void> {
-  const nameOf = ({ schema, table }: FoundTable): string => JSON.stringify([schema, table]);
-  const present = new Set((await tablesOf(session, wanted)).map(nameOf));
-  if (loaded.length === 0 || loaded.some((table) => present.has(nameOf(table)))) return;
-  throw new KlusterError(
-    'program_failed',
-    `the load of ${tablesText(wanted)} was interrupted, and its tables were dropped`,
-  );
+  const count = (tables: readonly FoundTable[]): number => tables.filter(({ hasRows }) => hasRows).length;
+  const missing = count(loaded) - count(await tablesOf(session, wanted));
+  if (missing > 0)
+    throw new KlusterError(
+      'tables_not_found',
+      `${String(missing)} of the loaded tables of ${tablesText(wanted)} were dropped meanwhile`,
+    );
 }
 
 async function isKnown(host: OperationHost, key: string, signal: AbortSignal): Promise<boolean> {
