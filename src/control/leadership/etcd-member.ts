@@ -180,7 +180,7 @@ export class EtcdMember {
       `--heartbeat-interval=${String(heartbeatMs)}`,
       `--election-timeout=${String(electionMs)}`,
       // With it, etcd takes no member while another one is lost. A new one votes only when it has caught up, and
-      // raft_mission removes none that the majority needs.
+      // `Membership.remove` removes none that the majority needs.
       '--strict-reconfig-check=false',
       '--auto-compaction-mode=revision',
       '--auto-compaction-retention=1000',

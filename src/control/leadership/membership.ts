@@ -91,12 +91,14 @@ export class Membership {
     });
   }
 
-  /** Removes a manager, even if it has never started or does not answer. */
+  /** Removes a manager, even if it has never started or does not answer, unless the majority needs it. */
   async remove(peer: ManagerPeer, signal: AbortSignal): Promise<void> {
     const url = peerUrl(peer.hostaddr, peer.consensusPort);
     await this.#persist(signal, `${colonAddress(peer)} to be removed`, async () => {
       const member = (await this.#etcd.members()).find(({ peerUrls }) => peerUrls.includes(url));
-      if (member !== undefined) await this.#etcd.removeMember(member.id);
+      if (member === undefined) return;
+      if (!member.isLearner) await this.#requireMajorityWithout(peer);
+      await this.#etcd.removeMember(member.id);
     });
     // A manager that does not answer is informed when it comes back.
     await this.#group.channel.ask(channelOf(peer), 'leave', {}, startMs).catch(() => undefined);
@@ -125,6 +127,18 @@ export class Membership {
       await this.#etcd.moveEtcdLeader(member.id);
       return;
     }
+  }
+
+  /** etcd runs without its own check. @throws KlusterError managers_unavailable */
+  async #requireMajorityWithout(leaving: ManagerPeer): Promise<void> {
+    const staying = [...(await this.readiness())].filter(([member]) => !sameAddress(member, leaving));
+    const ready = staying.filter(([, isReady]) => isReady).length;
+    if (ready > staying.length / 2) return;
+    const count = `${String(ready)} of ${String(staying.length)}`;
+    throw new KlusterError(
+      'managers_unavailable',
+      `without it ${count} managers would answer, which is no majority`,
+    );
   }
 
   async #persist(signal: AbortSignal, goal: string, change: () => Promise<void>): Promise<void> {

@@ -177,7 +177,7 @@ it('managers are taken in, and one leads at any time', async () => {
   await survivor.leaderLease.resign();
 }, 120_000);
 
-it('a manager is taken in while one of three is lost', async () => {
+it('while one of three managers is lost, another is taken in, but none leaves', async () => {
   const directory = await scratchDirectory();
   const seat = (host: number, phase: 'member' | 'waiting') => {
     const made = new GroupSeat(`127.0.73.${String(host)}`, join(directory, String(host)), phase);
@@ -193,9 +193,15 @@ it('a manager is taken in while one of three is lost', async () => {
     await membership.add(joining.group.self, signal);
   };
   await add(lost);
-  await add(seat(23, 'waiting'));
+  const needed = seat(23, 'waiting');
+  await add(needed);
   const gone = lost.group.self;
   await lost.end();
+  // It would try for 30 s.
+  await expect(membership.remove(needed.group.self, AbortSignal.timeout(3000))).rejects.toThrow(
+    /timeout|no majority/,
+  );
+  expect(await membership.members()).toHaveLength(3);
   await add(seat(24, 'waiting'));
   await membership.remove(gone, signal);
   const readiness = async () => [...(await membership.readiness()).values()];

@@ -5,7 +5,6 @@ import type { Step } from '../../jobs/plan.ts';
 import type { ManagerGroup, ManagerPeer, Services } from '../../jobs/services.ts';
 import { drainedHosts } from '../machine/catalog.ts';
 import { knownManagers } from './known-managers.ts';
-import { whyKept } from './why-kept.ts';
 
 const changeMs = 90_000;
 const handOverMs = 30_000;
@@ -81,16 +80,6 @@ export function leaveStep(where: string, isLeaving: (manager: HostPort) => boole
   };
 }
 
-/** Another manager may have failed since the job was prepared, and etcd does not check this. */
-async function requireRemovable(services: Services, peer: ManagerPeer): Promise<void> {
-  const members = await services.managers.members();
-  // An earlier attempt has removed it.
-  if (!members.some((member) => sameAddress(member, peer))) return;
-  const refusal = await whyKept(services, members, peer);
-  if (refusal !== undefined)
-    throw new KlusterError('peer_refused', `${colonAddress(peer)} stays: ${refusal.rule}`);
-}
-
 export function removeSteps(peer: ManagerPeer): readonly Step<Services>[] {
   return [
     leaveStep(colonAddress(peer), (manager) => sameAddress(manager, peer)),
@@ -99,9 +88,7 @@ export function removeSteps(peer: ManagerPeer): readonly Step<Services>[] {
       key: 'remove',
       title: `remove ${colonAddress(peer)}`,
       deadlineMs: changeMs,
-      async run({ services, signal }) {
-        const { managers, catalog } = services;
-        await requireRemovable(services, peer);
+      async run({ services: { managers, catalog }, signal }) {
         await managers.remove(peer, signal);
         await catalog.database.write((sql) => catalog.knownKeys.forget(sql, colonAddress(peer)), signal);
         return null;
