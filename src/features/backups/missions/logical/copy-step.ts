@@ -6,7 +6,8 @@ import { runOperation, type OperationHost } from '../../../../base/client/agent-
 import { errorText, KlusterError, userValuesOf } from '../../../../base/core/errors/kluster-error.ts';
 import { clusterId, type ClusterId } from '../../../../base/core/ids.ts';
 import { colonAddress, type ComputeNode } from '../../../../base/core/model.ts';
-import { isAgentDown } from '../../../../base/engines/faults.ts';
+import { fixedDelay, retry } from '../../../../base/core/retry.ts';
+import { isAgentDown, isPassingFault } from '../../../../base/engines/faults.ts';
 import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
 import type { SqlSession } from '../../../../base/engines/sql.ts';
 import type { Step } from '../../../../control/jobs/plan.ts';
@@ -155,7 +156,10 @@ async function copy(context: Context, copying: Copying, to: ComputeNode): Promis
   try {
     const operation = { key, kind: 'copy-tables', request, onProgress: context.work };
     const { complaints } = Parse(CopiedTables, await runOperation(host, operation, signal));
-    await onTarget((session) => requireLoaded(session, wanted, tables));
+    // A lost connection must not turn a complete load into a failure.
+    await retry({ ...fixedDelay(1000), attempts: 20, signal, when: isPassingFault }, () =>
+      onTarget((session) => requireLoaded(session, wanted, tables)),
+    );
     // E.g. a foreign key to a table that was not restored.
     if (complaints.length > 0)
       await context.note(
