@@ -14,14 +14,16 @@ interface Situation {
   readonly status: 'online' | 'offline';
   /** Whether the primary, on 10.0.0.2, does not answer the manager either. */
   readonly isSilent?: true;
+  /** Whether an operator has stopped all other servers. */
+  readonly isAlone?: true;
 }
 
 /** How `up` on 10.0.0.1 ends. */
-async function outcome({ down, status, isSilent }: Situation): Promise<string> {
+async function outcome({ down, status, isSilent, isAlone }: Situation): Promise<string> {
   const nodes = addresses.map((hostaddr) => ({
     hostaddr,
     port: 57_001,
-    status: 'active',
+    status: isAlone && hostaddr !== down ? 'manual_stop' : 'active',
     pid: hostaddr === down ? null : 1,
     role: hostaddr === '10.0.0.2' ? ('source' as const) : ('replica' as const),
   }));
@@ -58,6 +60,11 @@ test.each<[string, Situation, string]>([
     'for a failover',
     { down: '10.0.0.2', status: 'offline', isSilent: true },
     'no primary answers; no agent answers on 10.0.0.2',
+  ],
+  [
+    'not for a failover to stopped replicas',
+    { down: '10.0.0.2', status: 'offline', isSilent: true, isAlone: true },
+    '\nup$',
   ],
 ])('`up` waits %s', async (_, situation, expected) => {
   expect(await outcome(situation)).toMatch(new RegExp(expected));

@@ -32,7 +32,9 @@ function notServing(cluster: ClusterJson, lost: Lost): readonly string[] {
  */
 async function notWritable(api: ManagerApi, cluster: ClusterJson, lost: Lost): Promise<readonly string[]> {
   const primaries = cluster.shards
-    .filter(({ nodes }) => nodes.some(({ hostaddr }) => !lost.includes(hostaddr)))
+    .filter(({ nodes }) =>
+      nodes.some(({ hostaddr, status }) => status === 'active' && !lost.includes(hostaddr)),
+    )
     .flatMap(({ nodes }) => nodes.filter((node) => node.role === 'source' && node.status === 'active'));
   const answers = await Promise.all(
     primaries.map(async ({ hostaddr, port }) => {
