@@ -11,7 +11,7 @@ import {
   type GroupMember,
   type ManagerPeer,
 } from './group-state.ts';
-import { EtcdRefusal, type EtcdClient } from './etcd-client.ts';
+import { EtcdRefusal, type EtcdClient, type EtcdMemberView } from './etcd-client.ts';
 import { peerUrl } from './etcd-member.ts';
 import type { ManagerPlace } from './election.ts';
 import type { Group } from './group.ts';
@@ -95,9 +95,11 @@ export class Membership {
   async remove(peer: ManagerPeer, signal: AbortSignal): Promise<void> {
     const url = peerUrl(peer.hostaddr, peer.consensusPort);
     await this.#persist(signal, `${colonAddress(peer)} to be removed`, async () => {
-      const member = (await this.#etcd.members()).find(({ peerUrls }) => peerUrls.includes(url));
+      const all = await this.#etcd.members();
+      const member = all.find(({ peerUrls }) => peerUrls.includes(url));
       if (member === undefined) return;
-      if (!member.isLearner) await this.#requireMajorityWithout(peer);
+      if (!member.isLearner) await this.#requireMajority(all.filter((other) => other !== member));
+      signal.throwIfAborted();
       await this.#etcd.removeMember(member.id);
     });
     // A manager that does not answer is informed when it comes back.
@@ -130,11 +132,13 @@ export class Membership {
   }
 
   /** etcd runs without its own check. @throws KlusterError managers_unavailable */
-  async #requireMajorityWithout(leaving: ManagerPeer): Promise<void> {
-    const staying = [...(await this.readiness())].filter(([member]) => !sameAddress(member, leaving));
-    const ready = staying.filter(([, isReady]) => isReady).length;
-    if (ready > staying.length / 2) return;
-    const count = `${String(ready)} of ${String(staying.length)}`;
+  async #requireMajority(staying: readonly EtcdMemberView[]): Promise<void> {
+    // A voter counts even if it has failed before it could publish its name.
+    const voters = staying.filter(({ isLearner }) => !isLearner);
+    const answers = await Promise.all(startedMembers(voters).map((member) => this.isReady(member)));
+    const ready = answers.filter(Boolean).length;
+    if (ready > voters.length / 2) return;
+    const count = `${String(ready)} of ${String(voters.length)}`;
     throw new KlusterError(
       'managers_unavailable',
       `without it ${count} managers would answer, which is no majority`,

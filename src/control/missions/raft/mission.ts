@@ -5,8 +5,8 @@ import { choice, metadataKeyword, text } from '../../../base/core/parameters/fie
 import { defineMission } from '../../jobs/mission.ts';
 import { serial } from '../../jobs/plan.ts';
 import type { ManagerPeer, Services } from '../../jobs/services.ts';
-import { drainedHosts } from '../machine/catalog.ts';
 import { addSteps, removeSteps, transferStep } from './steps.ts';
+import { whyKept } from './why-kept.ts';
 
 /** An optional last number was an index of managers at the same address; it is accepted and ignored. */
 const managerAddress = {
@@ -149,35 +149,5 @@ async function findPeer(
 const notWaiting =
   'no manager waits there to be added: run `kluster machine invite --manager` here and `kluster machine join` there';
 
-const keeper =
-  'it has the only metadata server: add others first (`kluster add-nodes --cluster-id -1 --nodes 2`)';
-
 const notMember = (members: readonly ManagerPeer[]): string =>
   `must be one of the managers ${members.map(colonAddress).join(', ')}`;
-
-/**
- * Why a manager cannot be removed, e.g. because the remaining ones could not elect a leader; undefined if it
- * can.
- */
-async function whyKept(
-  services: Services,
-  members: readonly ManagerPeer[],
-  leaving: ManagerPeer,
-): Promise<Refusal | undefined> {
-  const { managers, catalog } = services;
-  const staying = members.filter((member) => !sameAddress(member, leaving));
-  if (staying.length === 0) return { code: 70_201, rule: 'it is the last manager' };
-  const servers = await catalog.database.read((sql) => catalog.metadataNodes.list(sql));
-  if (servers.length === 1 && servers[0]?.hostaddr === leaving.hostaddr)
-    return { code: 70_201, rule: keeper };
-  const drained = await drainedHosts(services);
-  const ready = await Promise.all(
-    staying
-      .filter(({ hostaddr }) => !drained.has(hostaddr))
-      .map(async (member) => sameAddress(member, managers.self) || managers.isReady(member)),
-  );
-  const answering = ready.filter(Boolean).length;
-  if (answering > staying.length / 2) return undefined;
-  const rule = `without it ${String(answering)} of ${String(staying.length)} managers would answer, which is no majority`;
-  return { code: 70_201, rule };
-}

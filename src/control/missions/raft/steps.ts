@@ -5,6 +5,7 @@ import type { Step } from '../../jobs/plan.ts';
 import type { ManagerGroup, ManagerPeer, Services } from '../../jobs/services.ts';
 import { drainedHosts } from '../machine/catalog.ts';
 import { knownManagers } from './known-managers.ts';
+import { whyKept } from './why-kept.ts';
 
 const changeMs = 90_000;
 const handOverMs = 30_000;
@@ -80,6 +81,16 @@ export function leaveStep(where: string, isLeaving: (manager: HostPort) => boole
   };
 }
 
+/** Since the job was prepared, another manager may have failed or been drained, or a metadata server deleted. */
+async function requireRemovable(services: Services, peer: ManagerPeer): Promise<void> {
+  const members = await services.managers.members();
+  // An earlier attempt has removed it.
+  if (!members.some((member) => sameAddress(member, peer))) return;
+  const refusal = await whyKept(services, members, peer);
+  if (refusal !== undefined)
+    throw new KlusterError('peer_refused', `${colonAddress(peer)} stays: ${refusal.rule}`);
+}
+
 export function removeSteps(peer: ManagerPeer): readonly Step<Services>[] {
   return [
     leaveStep(colonAddress(peer), (manager) => sameAddress(manager, peer)),
@@ -88,7 +99,9 @@ export function removeSteps(peer: ManagerPeer): readonly Step<Services>[] {
       key: 'remove',
       title: `remove ${colonAddress(peer)}`,
       deadlineMs: changeMs,
-      async run({ services: { managers, catalog }, signal }) {
+      async run({ services, signal }) {
+        const { managers, catalog } = services;
+        await requireRemovable(services, peer);
         await managers.remove(peer, signal);
         await catalog.database.write((sql) => catalog.knownKeys.forget(sql, colonAddress(peer)), signal);
         return null;
