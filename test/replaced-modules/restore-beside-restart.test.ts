@@ -1,10 +1,8 @@
 import { expect, test, vi } from 'vitest';
 import { KlusterError } from '../../src/base/core/errors/kluster-error.ts';
 import { clusterId, jobId } from '../../src/base/core/ids.ts';
-import { EngineSqlError } from '../../src/base/engines/sql-error.ts';
 import { defaultRetry } from '../../src/control/jobs/retry.ts';
 import { onCompute, servingComputeNode } from '../../src/control/missions/clusters/compute-session.ts';
-import { readClusterAccounts } from '../../src/control/missions/nodes/accounts.ts';
 import { copyStep } from '../../src/features/backups/missions/logical/copy-step.ts';
 import { partly } from '../support/fakes/partly.ts';
 
@@ -43,53 +41,3 @@ test('a table is given up if the agent fails later, because its rows may have be
 test('any other error gives the table up at once', async () => {
   expect(await restore(1, new KlusterError('agent_refused', 'no'))).toMatchObject({ error: 'no' });
 });
-
-const dropped: unknown = expect.stringContaining('1 of the loaded tables');
-
-// The kinds of relations, as in pg_class.
-test.each([
-  ['a table that is still there', ['f'], ['f'], null],
-  ['a table that was dropped', ['f'], [], dropped],
-  ['two tables, of which one was dropped', ['f', 'f'], ['f'], dropped],
-  ['a view that is there, and a table that was dropped', ['v', 'f'], ['v'], dropped],
-  ['a view that could not be defined', ['v'], [], null],
-])(
-  'an agent reports the earlier load of %s, and the first look at it fails',
-  async (_, loaded, present, error) => {
-    const tables = loaded.map((kind, index) => ({
-      schema: 'public',
-      table: `t${String(index)}`,
-      hasRows: kind === 'f',
-    }));
-    const rows = present.map((kind, index) => ({ schema: 'public', name: `t${String(index)}`, kind }));
-    const name = { database: 'shop', schema: 'public', table: 'item' };
-    vi.mocked(servingComputeNode).mockResolvedValue(partly({ hostaddr: '127.0.0.1', port: 1 }));
-    vi.mocked(readClusterAccounts).mockResolvedValue(partly({ compute_superuser: {} }));
-    vi.mocked(onCompute)
-      .mockResolvedValueOnce({ tables, parts: [], sequences: [] })
-      .mockRejectedValueOnce(
-        new EngineSqlError('lost', { code: undefined, errno: undefined, sqlState: undefined, lost: true }),
-      )
-      .mockImplementationOnce((_context, _comp, _database, work) =>
-        work(partly({ rows: () => Promise.resolve(rows) })),
-      )
-      .mockResolvedValue(undefined);
-    const done = () => Promise.resolve({ state: 'done' as const, error: null, result: { complaints: [] } });
-    const services = {
-      agents: { of: () => ({ operation: done, beginOperation: done, seal: () => '' }) },
-      catalog: {
-        database: { read: () => Promise.resolve([[], []]) },
-        readComputeNodes: () => Promise.resolve([]),
-      },
-    };
-    const copying = {
-      prepared: { target: 1 },
-      past: () => clusterId(2),
-      pastShards: () => [],
-      item: { from: name, to: name },
-    };
-    const { signal } = new AbortController();
-    const context = { jobId: jobId(1), path: 'item', attempt: 2, signal, services };
-    expect(await copyStep('item', partly(copying)).run(partly(context))).toMatchObject({ error });
-  },
-);

@@ -180,6 +180,7 @@ export const zhErrors: Readonly<Record<ErrorName, readonly [meaning: string, hin
     '按 postgres_$$_public.orders 的格式书写，大小写须与数据库中一致。',
   ],
   restored_table_exists: ['恢复不会覆盖已有的表。', '用 new_db_table 指定其他名称，或重命名现有的表。'],
+  restored_table_dropped: ['表在恢复结束前被删除。', '请重新恢复。任务在无法连接代理时会删除它的表。'],
   no_backup_storage: [
     '没有可以存放备份的地方。',
     '用 create_backup_storage 登记一个，例如另一块磁盘上的目录或 S3 存储桶。',

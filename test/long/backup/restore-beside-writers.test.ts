@@ -44,7 +44,7 @@ const definitions = [
   `CREATE FUNCTION pause() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN
      IF starts_with(current_user, 'kluster_load') THEN PERFORM pg_advisory_xact_lock_shared(1); END IF;
      RETURN true; END $$`,
-  ...['orders', 'cancelled'].flatMap((table) => [
+  ...['orders', 'cancelled', 'replaced', 'renamed'].flatMap((table) => [
     `CREATE TABLE ${table} (id serial PRIMARY KEY, note text CHECK (public.pause()))`,
     `INSERT INTO ${table} (note) VALUES ('old'), ('old')`,
   ]),
@@ -85,7 +85,7 @@ beforeAll(async () => {
   });
   await installation.done('manual_backup_cluster', { cluster_id: String(id), urgent: '1' });
   time = await timeAfterCommits();
-  const dropped = ['TABLE orders, cancelled, marks, early', 'SCHEMA shop CASCADE'];
+  const dropped = ['TABLE orders, cancelled, replaced, renamed, marks, early', 'SCHEMA shop CASCADE'];
   expect(await query(...dropped.map((objects) => `DROP ${objects}`))).toEqual([]);
 }, 600_000);
 afterAll(async () => {
@@ -101,20 +101,24 @@ const restore = (names: readonly string[], scope = 'table'): Promise<number> =>
     restore: names.map((name) => ({ db_table: `postgres.${name}`, restore_time: time })),
   });
 
-/** Runs `meanwhile` while the rows of the first table are being loaded. */
+const someoneWaits = (session: SqlSession, lockType: string): Promise<unknown> =>
+  vi.waitUntil(
+    async () =>
+      (await session.rows('SELECT 1 FROM pg_locks WHERE locktype = $1 AND NOT granted', [lockType])).length >
+      0,
+    { timeout: 300_000, interval: 200 },
+  );
+
+/** Runs `meanwhile` while the rows of the first table are being loaded. The session holds the load up. */
 async function restoreBeside(
   tables: readonly string[],
-  meanwhile: (job: number) => Promise<void>,
+  meanwhile: (job: number, session: SqlSession) => Promise<void>,
 ): Promise<JobJson> {
   const job = await onCompute(async (session) => {
     await session.query('SELECT pg_advisory_lock(1)');
     const submitted = await restore(tables.map((table) => `public.${table}`));
-    const waiting = "SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND NOT granted";
-    await vi.waitUntil(async () => (await session.query(waiting)).length > 0, {
-      timeout: 300_000,
-      interval: 200,
-    });
-    await meanwhile(submitted);
+    await someoneWaits(session, 'advisory');
+    await meanwhile(submitted, session);
     return submitted;
   }, 0);
   const ended = await installation.ended(job);
@@ -153,6 +157,34 @@ test('a cancelled restore leaves no table', async () => {
   });
   expect(job.error?.message).not.toContain('Not undone');
   expect(await query('TABLE cancelled')).toBe(undefinedTable);
+});
+
+/** Runs the statements when the table is loaded but not yet open, while its agent and the manager are away. */
+const restoreAround = (table: string, ...statements: readonly string[]): Promise<JobJson> =>
+  restoreBeside([table], async (_, session) => {
+    await session.query(`BEGIN; LOCK ${table} IN ACCESS SHARE MODE; SELECT pg_advisory_unlock(1)`);
+    await someoneWaits(session, 'relation');
+    await installation.stopManager();
+    await installation.stopAgent(`${network}.11`);
+    await session.query('ROLLBACK');
+    const answer = await query(...statements);
+    await installation.startAgent(`${network}.11`);
+    await installation.startManager();
+    expect(answer).toEqual([]);
+  });
+
+test('a table that is dropped after its load is not reported as restored, even if another one has its name', async () => {
+  const job = await restoreAround('replaced', 'DROP TABLE replaced', 'CREATE TABLE replaced (id int)');
+  expect(job.status).toBe('failed');
+  expect(job.error?.message).toContain('1 of 1 loaded tables and partitions were dropped');
+  expect(await query('SELECT count(*) AS v FROM replaced')).toEqual(['0']);
+});
+
+test('a table that is renamed after its load is restored', async () => {
+  expect(await restoreAround('renamed', 'ALTER TABLE renamed RENAME TO kept')).toMatchObject({
+    status: 'done',
+  });
+  expect(await query('SELECT note AS v FROM kept')).toEqual(['old', 'old']);
 });
 
 test('a partition gets no rows through its table before it is complete', async () => {

@@ -78,6 +78,12 @@ export const backupErrors = {
     meaning: 'A table with this name exists. A restore never overwrites tables.',
     hint: 'Give another name with new_db_table, or rename the existing table.',
   },
+  restored_table_dropped: {
+    code: 70516,
+    status: 409,
+    meaning: 'A table was dropped before its restore had ended.',
+    hint: 'Repeat the restore. The job itself drops its tables if it cannot reach the agent.',
+  },
   no_backup_storage: {
     code: 70202,
     status: 409,

@@ -2,6 +2,7 @@
  * A restored table is created with a guard: a CHECK constraint that accepts only the rows of the restore's own sessions. So a table
  * with a guard belongs to the restore and has no row of an application. Only such tables are loaded or dropped.
  */
+import { KlusterError } from '../../../base/core/errors/kluster-error.ts';
 import { fixedDelay, retry } from '../../../base/core/retry.ts';
 import { quoteIdentifier, quoteText } from '../../../base/engines/postgres/quote.ts';
 import { EngineSqlError } from '../../../base/engines/sql-error.ts';
@@ -28,6 +29,16 @@ const selectGuarded = `
 
 export async function guardedTables(session: SqlSession, prefix: string): Promise<readonly string[]> {
   return (await session.rows(selectGuarded, [prefix])).map((row) => textOf(row, 'name'));
+}
+
+/** The OIDs of the guarded tables that can have rows. They outlast a new name, and a later table of the old name has another one. */
+export async function guardedOids(session: SqlSession, prefix: string): Promise<string[]> {
+  const rows = await session.rows(
+    `SELECT DISTINCT conrelid::text AS oid FROM pg_constraint JOIN pg_class ON pg_class.oid = conrelid
+      WHERE contype = 'c' AND starts_with(conname, $1) AND relkind IN ('r', 'f')`,
+    [prefix],
+  );
+  return rows.map((row) => textOf(row, 'oid'));
 }
 
 /** deadlock_detected, lock_not_available, object_in_use */
@@ -73,8 +84,37 @@ export async function dropGuardedTables(
   return tables.length > 0;
 }
 
-/** Opens all tables to applications or none, because a failed job drops those that are left. Can be repeated. */
-export async function removeGuards(session: SqlSession, prefix: string, signal: AbortSignal): Promise<void> {
+export interface LoadedTables {
+  /** From `guardedOids`, after the load. */
+  readonly oids: readonly string[];
+  /** How many tables with rows were to be loaded. */
+  readonly expected: number;
+}
+
+/** A manager that cannot reach the agent drops its tables, and may be interrupted before it has recorded this. */
+async function requireAll(session: SqlSession, { oids, expected }: LoadedTables): Promise<void> {
+  const present = await session.rows(
+    'SELECT oid FROM pg_class WHERE oid IN (SELECT id::oid FROM json_array_elements_text($1::json) AS id)',
+    [JSON.stringify(oids)],
+  );
+  const total = Math.max(expected, oids.length);
+  if (present.length < total)
+    throw new KlusterError(
+      'restored_table_dropped',
+      `${String(total - present.length)} of ${String(total)} loaded tables and partitions were dropped meanwhile`,
+    );
+}
+
+/**
+ * Opens all tables to applications or none, because a failed job drops those that are left. Can be repeated.
+ * @throws KlusterError restored_table_dropped
+ */
+export async function removeGuards(
+  session: SqlSession,
+  prefix: string,
+  loaded: LoadedTables,
+  signal: AbortSignal,
+): Promise<void> {
   await whenFree(session, signal, async () => {
     await session.query('BEGIN');
     // Each round frees one level of inheritance.
@@ -88,6 +128,8 @@ export async function removeGuards(session: SqlSession, prefix: string, signal: 
         await session.query(`ALTER TABLE ${table} DROP CONSTRAINT IF EXISTS ${guard}`, overAllTables);
       }
     }
+    // The tables are locked now, so none can go between the check and the commit.
+    await requireAll(session, loaded);
     await session.query('COMMIT', overAllTables);
   });
 }

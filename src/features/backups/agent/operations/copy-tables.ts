@@ -3,6 +3,7 @@ import { Check } from 'typebox/value';
 import { CopiedTables } from '../../core/operations.ts';
 import {
   dropGuardedTables,
+  guardedOids,
   guardedTables,
   removeGuards,
   guardConstraint,
@@ -49,6 +50,9 @@ const CopyRequest = Type.Object({
 });
 type CopyRequest = Static<typeof CopyRequest>;
 
+/** The notes after the load. Those of earlier versions have no OIDs. */
+const Loaded = Type.Object({ ...CopiedTables.properties, oids: Type.Optional(Type.Array(Type.String())) });
+
 /** Copies tables with all their dependent objects from one compute node to another, with pg_dump and psql. */
 export const copyTablesOperation = defineOperation({
   name: 'copy-tables',
@@ -68,13 +72,15 @@ export const copyTablesOperation = defineOperation({
       guard: { name: request.guard ?? role, roles: [role, request.to.user] },
       role,
     };
-    const copied = Check(CopiedTables, notes) ? notes : { complaints: await copyTables(copy) };
+    const loaded = Check(Loaded, notes) ? notes : await copyTables(copy);
     // From here on applications can write, so the tables are never loaded again.
-    await keep(copied);
+    await keep(loaded);
+    const { complaints, oids } = loaded;
+    const expected = oids === undefined ? 0 : request.tables.filter(({ hasRows }) => hasRows).length;
     await withTextSession(copy.superuser, signal, (session) =>
-      removeGuards(session, copy.guard.name, signal),
+      removeGuards(session, copy.guard.name, { oids: oids ?? [], expected }, signal),
     );
-    return copied;
+    return { complaints };
   },
 });
 
@@ -88,9 +94,8 @@ interface Copy {
   readonly role: string;
 }
 
-/** Returns complaints. */
-async function copyTables(copy: Copy): Promise<string[]> {
-  const { context, request, source, superuser, role } = copy;
+async function copyTables(copy: Copy): Promise<Static<typeof Loaded>> {
+  const { context, request, source, superuser, guard, role } = copy;
   const { report, signal } = context;
   const { tables } = request;
   const names = await namesOf(source, tables, signal);
@@ -125,7 +130,7 @@ async function copyTables(copy: Copy): Promise<string[]> {
       complaints.push(...refused);
     }),
   );
-  return complaints;
+  return { complaints, oids: await withTextSession(superuser, signal, (to) => guardedOids(to, guard.name)) };
 }
 
 /** Returns complaints. */

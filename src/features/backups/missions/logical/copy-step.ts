@@ -1,13 +1,12 @@
 import { Check, Parse } from 'typebox/value';
 import { valuesField } from '../../../../base/core/user-values.ts';
 import { CopiedTables } from '../../core/operations.ts';
-import { shownTables, tablesText, type NamedTables } from '../../../../base/core/parameters/table-name.ts';
+import { shownTables, tablesText } from '../../../../base/core/parameters/table-name.ts';
 import { runOperation, type OperationHost } from '../../../../base/client/agent-operation.ts';
 import { errorText, KlusterError, userValuesOf } from '../../../../base/core/errors/kluster-error.ts';
 import { clusterId, type ClusterId } from '../../../../base/core/ids.ts';
 import { colonAddress, type ComputeNode } from '../../../../base/core/model.ts';
-import { fixedDelay, retry } from '../../../../base/core/retry.ts';
-import { isAgentDown, isPassingFault } from '../../../../base/engines/faults.ts';
+import { isAgentDown } from '../../../../base/engines/faults.ts';
 import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
 import type { SqlSession } from '../../../../base/engines/sql.ts';
 import type { Step } from '../../../../control/jobs/plan.ts';
@@ -22,7 +21,7 @@ import {
 } from '../../../../control/missions/clusters/compute-session.ts';
 import { copiedItem, type LogicalRestorePrepared, type RestoredItem } from './prepared.ts';
 import { makeWay, partsOf, removeUnguarded, renameTables } from './restored-tables.ts';
-import { freeSequencesOf, tablesOf, type FoundTable } from '../../engines/named-tables.ts';
+import { freeSequencesOf, tablesOf } from '../../engines/named-tables.ts';
 import { dropGuardedTables, guardPrefix } from '../../engines/restore-guard.ts';
 
 const deadlineMs = 24 * 3_600_000;
@@ -68,10 +67,7 @@ export function copyStep(key: string, copying: Copying): Step<Services> {
 const operationKey = ({ jobId, path }: Context): string =>
   `tables-${String(jobId)}-${path.replaceAll('/', '.')}`;
 
-/**
- * Lets the step be repeated while the agent restarts. A later failure must not do this: it drops the tables, and an agent that
- * still knows its load would then report success.
- */
+/** Lets the step be repeated while the agent restarts. A later failure drops the tables, so the agent could not go on with its load. */
 async function failIfAgentIsDown(context: Context, comp: ComputeNode): Promise<void> {
   try {
     await isKnown(context.services.agents.of(comp), operationKey(context), context.signal);
@@ -156,10 +152,6 @@ async function copy(context: Context, copying: Copying, to: ComputeNode): Promis
   try {
     const operation = { key, kind: 'copy-tables', request, onProgress: context.work };
     const { complaints } = Parse(CopiedTables, await runOperation(host, operation, signal));
-    // A lost connection must not turn a complete load into a failure.
-    await retry({ ...fixedDelay(1000), attempts: 20, signal, when: isPassingFault }, () =>
-      onTarget((session) => requireLoaded(session, wanted, tables)),
-    );
     // E.g. a foreign key to a table that was not restored.
     if (complaints.length > 0)
       await context.note(
@@ -174,24 +166,6 @@ async function copy(context: Context, copying: Copying, to: ComputeNode): Promis
       await onTarget((session) => removeUnguarded(session, [...tables, ...parts, ...sequences]));
     throw error;
   }
-}
-
-/**
- * An interrupted attempt can drop tables while their agent is away. The agent then still reports its load as done. Only tables with rows
- * count, because a view may need tables that are not restored.
- */
-async function requireLoaded(
-  session: SqlSession,
-  wanted: NamedTables,
-  loaded: readonly FoundTable[],
-): Promise<void> {
-  const count = (tables: readonly FoundTable[]): number => tables.filter(({ hasRows }) => hasRows).length;
-  const missing = count(loaded) - count(await tablesOf(session, wanted));
-  if (missing > 0)
-    throw new KlusterError(
-      'tables_not_found',
-      `${String(missing)} of the loaded tables of ${tablesText(wanted)} were dropped meanwhile`,
-    );
 }
 
 async function isKnown(host: OperationHost, key: string, signal: AbortSignal): Promise<boolean> {
