@@ -24,9 +24,13 @@ let probe: CatalogProbe;
 let id = 0;
 let time = '';
 
-async function onCompute<T>(work: (session: SqlSession) => Promise<T>, node = 1): Promise<T> {
+async function onCompute<T>(
+  work: (session: SqlSession) => Promise<T>,
+  node = 1,
+  user: 'application' | 'compute_superuser' = 'application',
+): Promise<T> {
   const { hostaddr, port } = (await probe.cluster(id)).comps[node] ?? expect.fail('no such compute node');
-  const account = await probe.account(clusterId(id), 'application');
+  const account = await probe.account(clusterId(id), user);
   const address = { hostaddr, port, ...account, ...patientLogin, database: 'postgres' };
   return withPostgres(address, AbortSignal.timeout(500_000), work);
 }
@@ -73,6 +77,15 @@ const definitions = [
   'CREATE VIEW shop.everything AS SELECT count(*) AS v FROM shop.bills',
 ];
 
+/** The removal of a guard waits here while a test holds the lock. */
+const pauseOpening = [
+  `CREATE FUNCTION pause_opening() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
+     IF current_query() ~ 'DROP CONSTRAINT IF EXISTS "kluster_restoring' THEN PERFORM pg_advisory_xact_lock_shared(2); END IF;
+     END $$`,
+  'CREATE EVENT TRIGGER pause_opening ON ddl_command_start EXECUTE FUNCTION pause_opening()',
+  'ALTER EVENT TRIGGER pause_opening ENABLE ALWAYS',
+];
+
 beforeAll(async () => {
   installation = await TestInstallation.start(await scratchDirectory(), { network, machines: 1 });
   probe = await CatalogProbe.open(installation.home);
@@ -87,6 +100,8 @@ beforeAll(async () => {
   time = await timeAfterCommits();
   const dropped = ['TABLE orders, cancelled, replaced, renamed, marks, early', 'SCHEMA shop CASCADE'];
   expect(await query(...dropped.map((objects) => `DROP ${objects}`))).toEqual([]);
+  for (const statement of pauseOpening)
+    await onCompute((session) => session.query(statement), 0, 'compute_superuser');
 }, 600_000);
 afterAll(async () => {
   await probe?.close();
@@ -101,11 +116,15 @@ const restore = (names: readonly string[], scope = 'table'): Promise<number> =>
     restore: names.map((name) => ({ db_table: `postgres.${name}`, restore_time: time })),
   });
 
-const someoneWaits = (session: SqlSession, lockType: string): Promise<unknown> =>
+const someoneWaits = (session: SqlSession, lock: number): Promise<unknown> =>
   vi.waitUntil(
     async () =>
-      (await session.rows('SELECT 1 FROM pg_locks WHERE locktype = $1 AND NOT granted', [lockType])).length >
-      0,
+      (
+        await session.rows(
+          "SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND objid = $1 AND NOT granted",
+          [lock],
+        )
+      ).length > 0,
     { timeout: 300_000, interval: 200 },
   );
 
@@ -117,7 +136,7 @@ async function restoreBeside(
   const job = await onCompute(async (session) => {
     await session.query('SELECT pg_advisory_lock(1)');
     const submitted = await restore(tables.map((table) => `public.${table}`));
-    await someoneWaits(session, 'advisory');
+    await someoneWaits(session, 1);
     await meanwhile(submitted, session);
     return submitted;
   }, 0);
@@ -162,11 +181,11 @@ test('a cancelled restore leaves no table', async () => {
 /** Runs the statements when the table is loaded but not yet open, while its agent and the manager are away. */
 const restoreAround = (table: string, ...statements: readonly string[]): Promise<JobJson> =>
   restoreBeside([table], async (_, session) => {
-    await session.query(`BEGIN; LOCK ${table} IN ACCESS SHARE MODE; SELECT pg_advisory_unlock(1)`);
-    await someoneWaits(session, 'relation');
+    await session.query('SELECT pg_advisory_lock(2), pg_advisory_unlock(1)');
+    await someoneWaits(session, 2);
     await installation.stopManager();
     await installation.stopAgent(`${network}.11`);
-    await session.query('ROLLBACK');
+    await session.query('SELECT pg_advisory_unlock(2)');
     const answer = await query(...statements);
     await installation.startAgent(`${network}.11`);
     await installation.startManager();
