@@ -57,6 +57,8 @@ const definitions = [
   'CREATE TABLE marks (id int PRIMARY KEY REFERENCES events)',
   'INSERT INTO events VALUES (1), (2)',
   'INSERT INTO marks VALUES (1)',
+  'CREATE FUNCTION shift() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.id := NEW.id + 4; RETURN NEW; END $$',
+  'CREATE TRIGGER shift BEFORE INSERT ON events FOR EACH ROW EXECUTE FUNCTION shift()',
   'CREATE SCHEMA shop',
   "CREATE TYPE shop.state AS ENUM ('new', 'paid')",
   'CREATE SEQUENCE shop.numbers',
@@ -195,7 +197,8 @@ const restoreAround = (table: string, ...statements: readonly string[]): Promise
 test('a table that is dropped after its load is not reported as restored, even if another one has its name', async () => {
   const job = await restoreAround('replaced', 'DROP TABLE replaced', 'CREATE TABLE replaced (id int)');
   expect(job.status).toBe('failed');
-  expect(job.error?.message).toContain('1 of 1 loaded tables and partitions were dropped');
+  // If the agent has failed before the manager asks it, the load begins again.
+  expect(job.error?.message).toMatch(/were dropped meanwhile|is there already/);
   expect(await query('SELECT count(*) AS v FROM replaced')).toEqual(['0']);
 });
 
@@ -206,7 +209,7 @@ test('a table that is renamed after its load is restored', async () => {
   expect(await query('SELECT note AS v FROM kept')).toEqual(['old', 'old']);
 });
 
-test('a partition gets no rows through its table before it is complete', async () => {
+test('a partition gets no rows through its table before it is complete, and no trigger changes its own', async () => {
   let answer: unknown;
   const job = await restoreBeside(['early', 'marks'], async () => {
     answer = await query('INSERT INTO events VALUES (3)');
@@ -214,6 +217,7 @@ test('a partition gets no rows through its table before it is complete', async (
   expect(job).toMatchObject({ status: 'done' });
   expect(answer).toBe(checkViolation);
   expect(await query('SELECT id AS v FROM events ORDER BY id')).toEqual(['1', '2']);
+  expect(await query('INSERT INTO events VALUES (3) RETURNING id AS v')).toEqual(['7']);
   expect(await query('INSERT INTO marks VALUES (9)')).toBe('23503');
 });
 

@@ -20,29 +20,24 @@ export interface Guard {
 export const guardConstraint = ({ name, roles }: Guard): string =>
   `CONSTRAINT ${quoteIdentifier(name)} CHECK (SESSION_USER IN (${roles.map((role) => quoteText(role)).join(', ')}))`;
 
-/** Tables before their partitions and children, which inherit the guard. */
+/** Tables before their partitions and children, which inherit the guard. A temporary table can get it by `LIKE`, and belongs to its session. */
 const selectGuarded = `
-  SELECT conrelid::regclass::text AS name, conname AS guard, coninhcount > 0 AS is_inherited,
+  SELECT conrelid::text AS oid, conrelid::regclass::text AS name, conname AS guard, coninhcount > 0 AS is_inherited,
          CASE relkind WHEN 'f' THEN 'FOREIGN TABLE' ELSE 'TABLE' END AS kind
     FROM pg_constraint JOIN pg_class ON pg_class.oid = conrelid
-   WHERE contype = 'c' AND starts_with(conname, $1) ORDER BY is_inherited, conrelid`;
+   WHERE contype = 'c' AND starts_with(conname, $1) AND relpersistence <> 't' ORDER BY is_inherited, conrelid`;
 
 export async function guardedTables(session: SqlSession, prefix: string): Promise<readonly string[]> {
   return (await session.rows(selectGuarded, [prefix])).map((row) => textOf(row, 'name'));
 }
 
-/** The OIDs of the guarded tables that can have rows. They outlast a new name, and a later table of the old name has another one. */
+/** An OID outlasts a new name, and a later table of the old name has another one. */
 export async function guardedOids(session: SqlSession, prefix: string): Promise<string[]> {
-  const rows = await session.rows(
-    `SELECT DISTINCT conrelid::text AS oid FROM pg_constraint JOIN pg_class ON pg_class.oid = conrelid
-      WHERE contype = 'c' AND starts_with(conname, $1) AND relkind IN ('r', 'f')`,
-    [prefix],
-  );
-  return rows.map((row) => textOf(row, 'oid'));
+  return (await session.rows(selectGuarded, [prefix])).map((row) => textOf(row, 'oid'));
 }
 
-/** deadlock_detected, lock_not_available, object_in_use */
-const busy: ReadonlySet<string | undefined> = new Set(['40P01', '55P03', '55006']);
+/** deadlock_detected, lock_not_available, object_in_use, and undefined_table after a rename */
+const busy: ReadonlySet<string | undefined> = new Set(['40P01', '55P03', '55006', '42P01']);
 
 /** Readers and other jobs can use the tables already. */
 async function whenFree(
@@ -84,39 +79,35 @@ export async function dropGuardedTables(
   return tables.length > 0;
 }
 
-export interface LoadedTables {
-  /** From `guardedOids`, after the load. */
-  readonly oids: readonly string[];
-  /** How many tables with rows were to be loaded. */
-  readonly expected: number;
-}
-
 /** A manager that cannot reach the agent drops its tables, and may be interrupted before it has recorded this. */
-async function requireAll(session: SqlSession, { oids, expected }: LoadedTables): Promise<void> {
+async function requireAll(session: SqlSession, oids: readonly string[], hadGuards: boolean): Promise<void> {
   const present = await session.rows(
     'SELECT oid FROM pg_class WHERE oid IN (SELECT id::oid FROM json_array_elements_text($1::json) AS id)',
     [JSON.stringify(oids)],
   );
-  const total = Math.max(expected, oids.length);
-  if (present.length < total)
-    throw new KlusterError(
-      'restored_table_dropped',
-      `${String(total - present.length)} of ${String(total)} loaded tables and partitions were dropped meanwhile`,
-    );
+  const missing = oids.length - present.length;
+  // A table without a guard shows that an earlier run has opened all. Applications can drop them since.
+  if (missing === 0 || (!hadGuards && present.length > 0)) return;
+  throw new KlusterError(
+    'restored_table_dropped',
+    `${String(missing)} of ${String(oids.length)} loaded tables and partitions were dropped meanwhile`,
+  );
 }
 
 /**
  * Opens all tables to applications or none, because a failed job drops those that are left. Can be repeated.
+ * @param oids of the loaded tables
  * @throws KlusterError restored_table_dropped
  */
 export async function removeGuards(
   session: SqlSession,
   prefix: string,
-  loaded: LoadedTables,
+  oids: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
   await whenFree(session, signal, async () => {
     await session.query('BEGIN');
+    const hadGuards = (await guardedOids(session, prefix)).length > 0;
     // Each round frees one level of inheritance.
     for (;;) {
       const own = (await session.rows(selectGuarded, [prefix])).filter(
@@ -129,7 +120,7 @@ export async function removeGuards(
       }
     }
     // The tables are locked now, so none can go between the check and the commit.
-    await requireAll(session, loaded);
+    await requireAll(session, oids, hadGuards);
     await session.query('COMMIT', overAllTables);
   });
 }

@@ -10,9 +10,11 @@ import {
   type Guard,
 } from '../../engines/restore-guard.ts';
 import { KlusterError } from '../../../../base/core/errors/kluster-error.ts';
+import { fixedDelay, retry } from '../../../../base/core/retry.ts';
 import { hidden } from '../../../../base/core/user-values.ts';
 import { unseal } from '../../../../base/core/trust/seal.ts';
 import { pipePrograms } from '../../../../base/system/pipe-programs.ts';
+import { isPassingFault } from '../../../../base/engines/faults.ts';
 import { quoteIdentifier } from '../../../../base/engines/postgres/quote.ts';
 import { sessionOptions } from '../../../../base/engines/postgres/session-settings.ts';
 import { withTextSession } from '../../../../base/engines/postgres/text-session.ts';
@@ -26,11 +28,12 @@ import {
   selectionOptions,
   type SelectedTable,
 } from '../table-rows/dump-program.ts';
-import { distributeAgain, distributionsOf } from '../table-rows/distributed-tables.ts';
+import { distributeAgain, distributionsOf, withoutGenerated } from '../table-rows/distributed-tables.ts';
 import { restoreObjects } from '../table-rows/large-objects.ts';
 import { loadingRoleOf, withLoadingRole } from '../table-rows/loading-role.ts';
+import { withoutTriggers } from '../table-rows/paused-triggers.ts';
 import { fitTables, keysOf, withoutKeys } from '../table-rows/restored-definitions.ts';
-import { hideRows, rowSecurityOf, secureTables } from '../table-rows/row-security.ts';
+import { hideRows, rowSecurityOf, secureTables, type RowSecurity } from '../table-rows/row-security.ts';
 import { storageParametersOf } from '../table-rows/storage-parameters.ts';
 import { persistenceOf } from '../table-rows/unlogged-tables.ts';
 import { defineOperation, type OperationContext } from '../../../../agent/operations/operation.ts';
@@ -75,10 +78,10 @@ export const copyTablesOperation = defineOperation({
     const loaded = Check(Loaded, notes) ? notes : await copyTables(copy);
     // From here on applications can write, so the tables are never loaded again.
     await keep(loaded);
-    const { complaints, oids } = loaded;
-    const expected = oids === undefined ? 0 : request.tables.filter(({ hasRows }) => hasRows).length;
-    await withTextSession(copy.superuser, signal, (session) =>
-      removeGuards(session, copy.guard.name, { oids: oids ?? [], expected }, signal),
+    const { complaints, oids = [] } = loaded;
+    // A lost connection must not turn a complete load into a failure.
+    await retry({ ...fixedDelay(1000), attempts: 60, signal, when: isPassingFault }, () =>
+      withTextSession(copy.superuser, signal, (session) => removeGuards(session, copy.guard.name, oids, signal)),
     );
     return { complaints };
   },
@@ -95,25 +98,18 @@ interface Copy {
 }
 
 async function copyTables(copy: Copy): Promise<Static<typeof Loaded>> {
-  const { context, request, source, superuser, guard, role } = copy;
+  const { context, request, source, superuser, guard } = copy;
   const { report, signal } = context;
   const { tables } = request;
   const names = await namesOf(source, tables, signal);
   const complaints = await createTables(copy, names);
+  const oids = await withTextSession(superuser, signal, (to) => guardedOids(to, guard.name));
   await copyPersistence(source, superuser, tables, signal);
   const security = await withTextSession(source, signal, (session) =>
     rowSecurityOf(session, tables, 'everywhere'),
   );
   report({ doing: 'copying rows', done: 0, total: 0 });
-  await withLoadingRole(superuser, { user: role, tables }, signal, async (login) => {
-    await withTextSession(superuser, signal, (session) => hideRows(session, security, login.user));
-    await pipe(context, request, {
-      dump: ['--section=data', '--include-foreign-data=kluster'],
-      read: ['--quiet', '--set=ON_ERROR_STOP=1', '--file=-'],
-      password: source.password,
-      to: { ...request.to, ...login },
-    });
-  });
+  await withoutTriggers(superuser, oids, signal, () => loadRows(copy, security));
   const keys = await withTextSession(superuser, signal, (session) => keysOf(session, names));
   complaints.push(
     ...(await withTextSession(source, signal, (from) =>
@@ -130,7 +126,20 @@ async function copyTables(copy: Copy): Promise<Static<typeof Loaded>> {
       complaints.push(...refused);
     }),
   );
-  return { complaints, oids: await withTextSession(superuser, signal, (to) => guardedOids(to, guard.name)) };
+  return { complaints, oids: await withTextSession(superuser, signal, (to) => withoutGenerated(to, oids)) };
+}
+
+async function loadRows({ context, request, source, superuser, role }: Copy, security: readonly RowSecurity[]): Promise<void> {
+  const { signal } = context;
+  await withLoadingRole(superuser, { user: role, tables: request.tables }, signal, async (login) => {
+    await withTextSession(superuser, signal, (session) => hideRows(session, security, login.user));
+    await pipe(context, request, {
+      dump: ['--section=data', '--include-foreign-data=kluster'],
+      read: ['--quiet', '--set=ON_ERROR_STOP=1', '--file=-'],
+      password: source.password,
+      to: { ...request.to, ...login },
+    });
+  });
 }
 
 /** Returns complaints. */

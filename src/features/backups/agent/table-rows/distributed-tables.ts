@@ -24,6 +24,13 @@ export async function generatedPartitions(session: SqlSession): Promise<Readonly
   return new Set(rows.map((row) => textOf(row, 'name')));
 }
 
+/** A new distribution replaces the generated partitions, and they cannot be dropped without their table. */
+export async function withoutGenerated(session: SqlSession, oids: readonly string[]): Promise<string[]> {
+  const rows = await session.rows(`SELECT inhrelid::text AS oid FROM pg_inherits WHERE ${isGenerated}`);
+  const generated = new Set(rows.map((row) => textOf(row, 'oid')));
+  return oids.filter((oid) => !generated.has(oid));
+}
+
 /** The statements that make copies of these tables distributed ones. pg_dump writes ordinary partitions. */
 export async function distributionsOf(
   session: SqlSession,
