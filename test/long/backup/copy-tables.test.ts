@@ -1,0 +1,137 @@
+import { beforeAll, expect, test, vi } from 'vitest';
+import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
+import { tableCopy } from '../../support/table-copy.ts';
+
+/** The load of a logical restore beside triggers and DDL. */
+
+let node: ComputeNode;
+let scenes = 0;
+
+beforeAll(async () => {
+  node = await startComputeNode(15_671, ['autovacuum=off']);
+  await (await node.session()).query('CREATE DATABASE past');
+});
+
+/** Restores a new schema with these definitions. With `table` it restores only this one, and the target has the schema. */
+async function scene(definitions: readonly string[], table: string | null = null) {
+  const schema = `s${String((scenes += 1))}`;
+  const [past, present] = [await node.session('past'), await node.session()];
+  await past.query(`CREATE SCHEMA ${schema}`);
+  if (table !== null) await present.query(`CREATE SCHEMA ${schema}`);
+  for (const session of [past, present]) await session.query(`SET search_path = ${schema}`);
+  for (const definition of definitions) await past.query(definition);
+  const run = async (...statements: readonly string[]): Promise<void> => {
+    for (const statement of statements) await present.query(statement);
+  };
+  const rows = async (name: string): Promise<string> => {
+    const result = await present.query<{ v: string }>(`SELECT x::text AS v FROM ${name} AS x ORDER BY 1`);
+    return result.rows.map(({ v }) => v).join('');
+  };
+  return { restore: await tableCopy(node.address, { schema, table }), run, rows };
+}
+
+const filled = (name: string, clause = ''): string[] => [
+  `CREATE TABLE ${name} (id int PRIMARY KEY, v text) ${clause}`,
+  `INSERT INTO ${name} VALUES (1, 'a'), (2, 'b')`,
+];
+const both = '(1,a)(2,b)';
+const spread = 'WITH (distribute_by = id, partitions = 2)';
+const parent = 'CREATE TABLE t (id int PRIMARY KEY, v text) PARTITION BY RANGE (id)';
+const ranged = (clause = ''): string[] => [
+  parent,
+  `CREATE TABLE t1 PARTITION OF t FOR VALUES FROM (0) TO (9) ${clause}`,
+  "INSERT INTO t VALUES (1, 'a'), (2, 'b')",
+];
+const trigger = (kind: string, when: string, body: string): string[] => [
+  'CREATE TABLE log (id int)',
+  `CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$ BEGIN ${body}; END $$`,
+  `CREATE ${kind} g ${when} INSERT ON t FOR EACH ROW EXECUTE FUNCTION f()`,
+  'GRANT ALL ON log TO PUBLIC',
+];
+const stamp = trigger('TRIGGER', 'BEFORE', "NEW.v := 'stamped'; RETURN NEW");
+const logging = 'INSERT INTO log VALUES (NEW.id); RETURN NULL';
+
+test.each([
+  ['changes rows', '', stamp, '(3,stamped)', ''],
+  ['changes rows of a distributed one', spread, stamp, '(3,stamped)', ''],
+  ['skips rows', '', trigger('TRIGGER', 'BEFORE', 'RETURN NULL'), '', ''],
+  ['logs rows', '', trigger('TRIGGER', 'AFTER', logging), '(3,c)', '(3)'],
+  ['is a constraint', '', trigger('CONSTRAINT TRIGGER', 'AFTER', logging), '(3,c)', '(3)'],
+  ['is disabled', '', [...stamp, 'ALTER TABLE t DISABLE TRIGGER g'], '(3,c)', ''],
+  ['is for replicas', '', [...stamp, 'ALTER TABLE t ENABLE REPLICA TRIGGER g'], '(3,c)', ''],
+  [
+    'always fires',
+    '',
+    [...stamp, 'ALTER TABLE t ENABLE ALWAYS TRIGGER g', 'SET session_replication_role = replica'],
+    '(3,stamped)',
+    '',
+  ],
+])('a partition of an existing table whose trigger %s', async (_, clause, triggers, added, logged) => {
+  const { restore, run, rows } = await scene(ranged(clause), 't1');
+  await run(parent, ...triggers);
+  expect(await restore()).toBe('done');
+  await run("INSERT INTO t VALUES (3, 'c')");
+  expect([await rows('t'), await rows('log')]).toEqual([both + added, logged]);
+});
+
+test('the foreign key of an existing table checks the rows of a partition', async () => {
+  const { restore, run, rows } = await scene(ranged(), 't1');
+  await run(parent, 'CREATE TABLE p (id int PRIMARY KEY)', 'ALTER TABLE t ADD FOREIGN KEY (id) REFERENCES p');
+  expect([await restore(), await rows('t')]).toEqual([expect.stringContaining('psql failed'), '']);
+});
+
+test.each([
+  ['a table', [...filled('t'), ...filled('u')], ['CREATE TABLE x (LIKE u INCLUDING ALL)', 'DROP TABLE t']],
+  ['a partition', ranged(), ['CREATE TABLE t2 PARTITION OF t DEFAULT', 'DROP TABLE t1']],
+  ['a table without partitions', [parent], ['DROP TABLE t', parent]],
+])('a new table does not hide the drop of %s', async (_, definitions, statements) => {
+  const { restore, run } = await scene(definitions);
+  expect(await restore({ afterRows: () => run(...statements) })).toContain('dropped meanwhile');
+});
+
+test('after a drop the other tables stay closed', async () => {
+  const { restore, run } = await scene([...filled('t', spread), ...filled('u')]);
+  expect(await restore({ afterLoad: () => run('DROP TABLE t') })).toContain('1 of 2 loaded tables');
+  await expect(run("INSERT INTO u VALUES (3, 'c')")).rejects.toMatchObject({ code: '23514' });
+});
+
+test.each([
+  'ALTER TABLE t SET (partitions = 4)',
+  'ALTER TABLE t RESET (distribute_by)',
+  'CREATE TEMP TABLE x (LIKE t INCLUDING CONSTRAINTS)',
+])('a complete table stays after %s', async (statement) => {
+  const { restore, run, rows } = await scene(filled('t', spread));
+  expect([await restore({ afterLoad: () => run(statement) }), await rows('t')]).toEqual(['done', both]);
+});
+
+test('a copy of the definition can come and go', async () => {
+  const { restore, run } = await scene(filled('t'));
+  const afterRows = () => run('CREATE TABLE x (LIKE t INCLUDING ALL)');
+  expect(await restore({ afterRows, afterLoad: () => run('DROP TABLE x') })).toBe('done');
+});
+
+test.each(['ALTER TABLE t SET (partitions = 4)', 'DROP TABLE u'])(
+  'a repeated run succeeds when an application has run %s',
+  async (statement) => {
+    const { restore, run, rows } = await scene([...filled('t', spread), ...filled('u')]);
+    expect(await restore()).toBe('done');
+    await run(statement);
+    expect([await restore(), await rows('t')]).toEqual(['done', both]);
+  },
+);
+
+test.each([
+  ['a rename', 'pid'],
+  ['the end of its session', 'pg_terminate_backend(pid)'],
+])('the removal of the guards outlasts %s', async (_, column) => {
+  const { restore, run, rows } = await scene(filled('t'));
+  expect(await restore({ afterLoad: () => Promise.reject(new Error('ended')) })).toBe('ended');
+  await run('BEGIN', 'ALTER TABLE t RENAME TO kept');
+  const [outcome, watcher] = [restore(), await node.session()];
+  const waiting = `SELECT ${column} FROM pg_stat_activity WHERE query LIKE 'ALTER TABLE%DROP CONSTRAINT%' AND state = 'active'`;
+  await vi.waitUntil(async () => (await watcher.query(waiting)).rowCount === 1, 30_000);
+  await run('COMMIT');
+  expect(await outcome).toBe('done');
+  await run("INSERT INTO kept VALUES (3, 'c')");
+  expect(await rows('kept')).toBe(`${both}(3,c)`);
+});
