@@ -81,7 +81,9 @@ export const copyTablesOperation = defineOperation({
     const { complaints, oids = [] } = loaded;
     // A lost connection must not turn a complete load into a failure.
     await retry({ ...fixedDelay(1000), attempts: 60, signal, when: isPassingFault }, () =>
-      withTextSession(copy.superuser, signal, (session) => removeGuards(session, copy.guard.name, oids, signal)),
+      withTextSession(copy.superuser, signal, (session) =>
+        removeGuards(session, copy.guard.name, oids, signal),
+      ),
     );
     return { complaints };
   },
@@ -129,7 +131,10 @@ async function copyTables(copy: Copy): Promise<Static<typeof Loaded>> {
   return { complaints, oids: await withTextSession(superuser, signal, (to) => withoutGenerated(to, oids)) };
 }
 
-async function loadRows({ context, request, source, superuser, role }: Copy, security: readonly RowSecurity[]): Promise<void> {
+async function loadRows(
+  { context, request, source, superuser, role }: Copy,
+  security: readonly RowSecurity[],
+): Promise<void> {
   const { signal } = context;
   await withLoadingRole(superuser, { user: role, tables: request.tables }, signal, async (login) => {
     await withTextSession(superuser, signal, (session) => hideRows(session, security, login.user));
