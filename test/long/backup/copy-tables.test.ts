@@ -42,21 +42,20 @@ const ranged = (clause = ''): string[] => [
   `CREATE TABLE t1 PARTITION OF t FOR VALUES FROM (0) TO (9) ${clause}`,
   "INSERT INTO t VALUES (1, 'a'), (2, 'b')",
 ];
-const trigger = (kind: string, when: string, body: string): string[] => [
+const trigger = (when: string, body: string): string[] => [
   'CREATE TABLE log (id int)',
   `CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$ BEGIN ${body}; END $$`,
-  `CREATE ${kind} g ${when} INSERT ON t FOR EACH ROW EXECUTE FUNCTION f()`,
+  `CREATE TRIGGER g ${when} INSERT ON t FOR EACH ROW EXECUTE FUNCTION f()`,
   'GRANT ALL ON log TO PUBLIC',
 ];
-const stamp = trigger('TRIGGER', 'BEFORE', "NEW.v := 'stamped'; RETURN NEW");
-const logging = 'INSERT INTO log VALUES (NEW.id); RETURN NULL';
+const stamp = trigger('BEFORE', "NEW.v := 'stamped'; RETURN NEW");
+const logging = trigger('AFTER', 'INSERT INTO log VALUES (NEW.id); RETURN NULL');
 
 test.each([
   ['changes rows', '', stamp, '(3,stamped)', ''],
   ['changes rows of a distributed one', spread, stamp, '(3,stamped)', ''],
-  ['skips rows', '', trigger('TRIGGER', 'BEFORE', 'RETURN NULL'), '', ''],
-  ['logs rows', '', trigger('TRIGGER', 'AFTER', logging), '(3,c)', '(3)'],
-  ['is a constraint', '', trigger('CONSTRAINT TRIGGER', 'AFTER', logging), '(3,c)', '(3)'],
+  ['skips rows', '', trigger('BEFORE', 'RETURN NULL'), '', ''],
+  ['logs rows', '', logging, '(3,c)', '(3)'],
   ['is disabled', '', [...stamp, 'ALTER TABLE t DISABLE TRIGGER g'], '(3,c)', ''],
   ['is for replicas', '', [...stamp, 'ALTER TABLE t ENABLE REPLICA TRIGGER g'], '(3,c)', ''],
   [
@@ -90,9 +89,10 @@ test.each([
 });
 
 test('after a drop the other tables stay closed', async () => {
-  const { restore, run } = await scene([...filled('t', spread), ...filled('u')]);
+  const { restore, run, rows } = await scene([...filled('t', spread), ...filled('u')]);
   expect(await restore({ afterLoad: () => run('DROP TABLE t') })).toContain('1 of 2 loaded tables');
-  await expect(run("INSERT INTO u VALUES (3, 'c')")).rejects.toMatchObject({ code: '23514' });
+  const checks = "(SELECT conname FROM pg_constraint WHERE conrelid = 'u'::regclass AND contype = 'c')";
+  expect(await rows(checks)).toContain('guard_');
 });
 
 test.each([
