@@ -1,6 +1,6 @@
 import { beforeAll, expect, test, vi } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
-import { tableCopy } from '../../support/table-copy.ts';
+import { tableCopy } from '../../support/fakes/table-copy.ts';
 
 /** The load of a logical restore beside triggers and DDL. */
 
@@ -51,21 +51,20 @@ const trigger = (when: string, body: string): string[] => [
 const stamp = trigger('BEFORE', "NEW.v := 'stamped'; RETURN NEW");
 const logging = trigger('AFTER', 'INSERT INTO log VALUES (NEW.id); RETURN NULL');
 
-test.each([
-  ['changes rows', '', stamp, '(3,stamped)', ''],
-  ['changes rows of a distributed one', spread, stamp, '(3,stamped)', ''],
-  ['skips rows', '', trigger('BEFORE', 'RETURN NULL'), '', ''],
-  ['logs rows', '', logging, '(3,c)', '(3)'],
-  ['is disabled', '', [...stamp, 'ALTER TABLE t DISABLE TRIGGER g'], '(3,c)', ''],
-  ['is for replicas', '', [...stamp, 'ALTER TABLE t ENABLE REPLICA TRIGGER g'], '(3,c)', ''],
+test.each<[string, string, string[], [string, string]]>([
+  ['changes rows', '', stamp, ['(3,stamped)', '']],
+  ['changes rows of a distributed one', spread, stamp, ['(3,stamped)', '']],
+  ['skips rows', '', trigger('BEFORE', 'RETURN NULL'), ['', '']],
+  ['logs rows', '', logging, ['(3,c)', '(3)']],
+  ['is disabled', '', [...stamp, 'ALTER TABLE t DISABLE TRIGGER g'], ['(3,c)', '']],
+  ['is for replicas', '', [...stamp, 'ALTER TABLE t ENABLE REPLICA TRIGGER g'], ['(3,c)', '']],
   [
     'always fires',
     '',
     [...stamp, 'ALTER TABLE t ENABLE ALWAYS TRIGGER g', 'SET session_replication_role = replica'],
-    '(3,stamped)',
-    '',
+    ['(3,stamped)', ''],
   ],
-])('a partition of an existing table whose trigger %s', async (_, clause, triggers, added, logged) => {
+])('a partition of an existing table whose trigger %s', async (_, clause, triggers, [added, logged]) => {
   const { restore, run, rows } = await scene(ranged(clause), 't1');
   await run(parent, ...triggers);
   expect(await restore()).toBe('done');

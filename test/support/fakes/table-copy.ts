@@ -1,15 +1,15 @@
 import Type from 'typebox';
 import { Check } from 'typebox/value';
-import { errorText } from '../../src/base/core/errors/kluster-error.ts';
-import type { Json } from '../../src/base/core/json.ts';
-import { seal } from '../../src/base/core/trust/seal.ts';
-import { engineUser } from '../../src/base/engines/installation/installation.ts';
-import { withTextSession } from '../../src/base/engines/postgres/text-session.ts';
-import type { SqlAddress } from '../../src/base/engines/sql.ts';
-import { copyTablesOperation } from '../../src/features/backups/agent/operations/copy-tables.ts';
-import { tablesOf } from '../../src/features/backups/engines/named-tables.ts';
-import { postgresWithExtension } from './compute-engines.ts';
-import { partly } from './fakes/partly.ts';
+import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
+import type { Json } from '../../../src/base/core/json.ts';
+import { seal } from '../../../src/base/core/trust/seal.ts';
+import { engineUser } from '../../../src/base/engines/installation/installation.ts';
+import { withTextSession } from '../../../src/base/engines/postgres/text-session.ts';
+import type { SqlAddress } from '../../../src/base/engines/sql.ts';
+import { copyTablesOperation } from '../../../src/features/backups/agent/operations/copy-tables.ts';
+import { tablesOf } from '../../../src/features/backups/engines/named-tables.ts';
+import { postgresWithExtension } from '../compute-engines.ts';
+import { partly } from './partly.ts';
 
 type Hook = () => Promise<unknown>;
 
