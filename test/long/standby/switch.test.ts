@@ -114,6 +114,43 @@ describe('a switch', { timeout }, () => {
     expect(await ground.sql(primary, 'TABLE late')).toEqual([{ id: 1 }]);
   });
 
+  it('takes along a commit that was decided before it, and is acknowledged after it', async () => {
+    const shards = await ground.sql(primary, 'SELECT id FROM kluster.shards()');
+    const [first, second] = shards.map((row) => String(numberOf(row, 'id')));
+    await ground.sql(
+      primary,
+      `CREATE TABLE asked (id int) WITH (shard = ${first})`,
+      `CREATE TABLE given (id int) WITH (shard = ${second})`,
+    );
+    const { hostaddr: host, port } = await ground.address(primary);
+    const client = new Client({
+      host,
+      port,
+      ...(await ground.probe.account(primary, 'compute_superuser')),
+      database: 'postgres',
+    });
+    const warnings: unknown[] = [];
+    client.on('notice', ({ message }) => warnings.push(message));
+    await client.connect();
+    onTestFinished(() => client.end());
+    await client.query("SET kluster.fault_point = 'after_decision:pause'");
+    const acknowledged: { id: number }[] = [];
+    const writing = (async () => {
+      for (let id = 1; id <= 50; id += 1) {
+        await client.query('WITH one AS (INSERT INTO asked VALUES ($1)) INSERT INTO given VALUES ($1)', [id]);
+        acknowledged.push({ id });
+      }
+    })().catch((error: unknown) => error);
+    await expect.poll(() => acknowledged.length, patience).toBeGreaterThan(0);
+    await ground.done('manualsw_rcr', { cluster_id: primary, allow_sw_delay: '30' });
+    [primary, standby] = [standby, primary];
+    expect(await writing).toMatchObject({ code: '25006' });
+    console.info(`late commit: ${JSON.stringify(warnings)}`);
+    for (const table of ['asked', 'given'])
+      expect(await ground.sql(primary, `SELECT id FROM ${table} ORDER BY id`)).toEqual(acknowledged);
+    await expectRunning();
+  });
+
   it('is followed by clients that ask the poolers of both clusters for a primary', async () => {
     const ports: number[] = [];
     for (const cluster of [primary, standby]) {

@@ -37,8 +37,8 @@ export interface Acknowledged {
   readonly id: number;
   /** The index of the address. */
   readonly cluster: number;
-  /** By `performance.now()`. */
-  readonly begunAt: number;
+  /** Of the COMMIT and its answer, by `performance.now()`. */
+  readonly sentAt: number;
   readonly at: number;
 }
 
@@ -65,12 +65,10 @@ export class Transfers {
       const begunAt = performance.now();
       try {
         client ??= await connect(address);
-        this.acknowledged.push({
-          id: await transfer(client, 1 + (turn % accounts)),
-          cluster,
-          begunAt,
-          at: performance.now(),
-        });
+        const id = await beginTransfer(client, 1 + (turn % accounts));
+        const sentAt = performance.now();
+        await client.query('COMMIT');
+        this.acknowledged.push({ id, cluster, sentAt, at: performance.now() });
       } catch (error) {
         this.#lastErrors.set(cluster, String(error));
         if (!(await isRolledBack(client))) client = null;
@@ -91,11 +89,17 @@ export class Transfers {
     await expect.poll(state, { timeout: 120_000, interval: 100 }).toBe(true);
   }
 
-  /** For each change of the cluster that acknowledges: the time between the two acknowledgements, in ms. */
+  /**
+   * For each change of the cluster that accepts commits: the time between the two, in ms. They count when they are sent, because one that
+   * is decided just before its cluster closes is acknowledged much later.
+   */
   pauses(): readonly number[] {
-    return this.acknowledged.flatMap((one, index) => {
-      const before = this.acknowledged[index - 1];
-      return before === undefined || before.cluster === one.cluster ? [] : [Math.round(one.at - before.at)];
+    const commits = this.acknowledged.toSorted((left, right) => left.sentAt - right.sentAt);
+    return commits.flatMap((one, index) => {
+      const before = commits[index - 1];
+      return before === undefined || before.cluster === one.cluster
+        ? []
+        : [Math.round(one.sentAt - before.sentAt)];
     });
   }
 
@@ -105,11 +109,10 @@ export class Transfers {
   }
 }
 
-async function transfer(client: Client, account: number): Promise<number> {
+async function beginTransfer(client: Client, account: number): Promise<number> {
   await client.query(`BEGIN; UPDATE payers SET money = money - 1 WHERE id = ${String(account)};
     UPDATE payees SET money = money + 1 WHERE id = ${String(account)}`);
   const { rows } = await client.query<{ id: string }>('INSERT INTO transfers DEFAULT VALUES RETURNING id');
-  await client.query('COMMIT');
   return Number(rows[0]?.id);
 }
 
