@@ -72,10 +72,45 @@ test.each<[string, string, string[], [string, string]]>([
   expect([await rows('t'), await rows('log')]).toEqual([both + added, logged]);
 });
 
-test('the foreign key of an existing table checks the rows of a partition', async () => {
+test('a partition whose rows violate a foreign key of its table stays a table of its own', async () => {
   const { restore, run, rows } = await scene(ranged(), 't1');
   await run(parent, 'CREATE TABLE p (id int PRIMARY KEY)', 'ALTER TABLE t ADD FOREIGN KEY (id) REFERENCES p');
-  expect([await restore(), await rows('t')]).toEqual([expect.stringContaining('psql failed'), '']);
+  expect(await restore()).toMatch(/^done: .*foreign key.*ATTACH PARTITION/s);
+  expect([await rows('t'), await rows('t1')]).toEqual(['', both]);
+});
+
+const interrupt = (): Promise<never> => Promise.reject(new Error('ended'));
+
+test.each(['', spread])(
+  'a repeated load of a partition %s keeps a foreign key to its table',
+  async (clause) => {
+    const { restore, run, rows } = await scene(ranged(clause), 't1');
+    await run(
+      parent,
+      'CREATE TABLE t9 PARTITION OF t FOR VALUES FROM (9) TO (20)',
+      'CREATE TABLE r (id int REFERENCES t)',
+    );
+    expect([await restore({ afterRows: interrupt }), await restore(), await rows('t')]).toEqual([
+      'ended',
+      'done',
+      both,
+    ]);
+    await run('INSERT INTO r VALUES (1)');
+    await expect(run('INSERT INTO r VALUES (15)')).rejects.toMatchObject({ code: '23503' });
+  },
+);
+
+test.each([
+  ['an inherited column', 'CREATE TABLE p (v $)', 'CREATE TABLE t () INHERITS (p)', '1.234'],
+  ['a domain', 'CREATE DOMAIN d AS $', 'CREATE TABLE t (v d)', '1.234'],
+  ['an array of rows', 'CREATE TYPE y AS (n $)', 'CREATE TABLE t (v y[])', "'{(1.234)}'"],
+])('the result names %s with a narrower type', async (_, type, table, value) => {
+  const { restore, run } = await scene(
+    [type.replace('$', 'numeric(8,3)'), table, `INSERT INTO t VALUES (${value})`],
+    't',
+  );
+  await run(type.replace('$', 'numeric(8,1)'));
+  expect(await restore()).toMatch(/^done: the values of s\d+\.t\.v may be rounded: .*\(8,3\).*\(8,1\)/);
 });
 
 test.each([
@@ -124,7 +159,7 @@ test.each([
   ['the end of its session', 'pg_terminate_backend(pid)'],
 ])('the removal of the guards outlasts %s', async (_, column) => {
   const { restore, run, rows } = await scene(filled('t'));
-  expect(await restore({ afterLoad: () => Promise.reject(new Error('ended')) })).toBe('ended');
+  expect(await restore({ afterLoad: interrupt })).toBe('ended');
   await run('BEGIN', 'ALTER TABLE t RENAME TO kept');
   const [outcome, watcher] = [restore(), await node.session()];
   const waiting = `SELECT ${column} FROM pg_stat_activity WHERE query LIKE 'ALTER TABLE%DROP CONSTRAINT%' AND state = 'active'`;

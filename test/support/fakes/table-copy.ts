@@ -1,5 +1,4 @@
-import Type from 'typebox';
-import { Check } from 'typebox/value';
+import { Check, Parse } from 'typebox/value';
 import { errorText } from '../../../src/base/core/errors/kluster-error.ts';
 import type { Json } from '../../../src/base/core/json.ts';
 import { seal } from '../../../src/base/core/trust/seal.ts';
@@ -7,6 +6,7 @@ import { engineUser } from '../../../src/base/engines/installation/installation.
 import { withTextSession } from '../../../src/base/engines/postgres/text-session.ts';
 import type { SqlAddress } from '../../../src/base/engines/sql.ts';
 import { copyTablesOperation } from '../../../src/features/backups/agent/operations/copy-tables.ts';
+import { CopiedTables } from '../../../src/features/backups/core/operations.ts';
 import { tablesOf } from '../../../src/features/backups/engines/named-tables.ts';
 import { postgresWithExtension } from '../compute-engines.ts';
 import { partly } from './partly.ts';
@@ -25,7 +25,7 @@ const { signal } = new AbortController();
 
 /**
  * The agent's part of a logical restore, between the databases `past` and `postgres` of one compute node.
- * @returns a function that runs it, or continues it, and gives `done` or the error
+ * @returns a function that runs it, or continues it, and gives `done` with the complaints, or the error
  */
 export async function tableCopy(
   { hostaddr, port, user, password }: SqlAddress,
@@ -51,11 +51,11 @@ export async function tableCopy(
     };
     const keep = async (kept: Json): Promise<void> => {
       notes = kept;
-      if (Check(Type.Object({ complaints: Type.Unknown() }), kept)) await hooks.afterLoad?.();
+      if (Check(CopiedTables, kept)) await hooks.afterLoad?.();
     };
     const context = { key: selection.schema, secret, signal, notes, keep, report };
     return copyTablesOperation
       .run(partly({ ...context, instances: { engines: { programs } } }), request)
-      .then(() => 'done', errorText);
+      .then((result) => ['done', ...Parse(CopiedTables, result).complaints].join(': '), errorText);
   };
 }

@@ -75,7 +75,10 @@ export function withConstraint(table: CreateTable, constraint: string): CreateTa
   return { ...table, body: ` (${constraint}${body.startsWith(' (\n)') ? '' : ','}${body.slice(2)}` };
 }
 
-const attach = new RegExp(String.raw`^ALTER TABLE ONLY ${qualified} ATTACH PARTITION (${qualified}) `);
+const attach = new RegExp(String.raw`^ALTER TABLE ONLY (${qualified}) ATTACH PARTITION (${qualified}) `);
 
 /** The partition that a statement attaches; null for other statements. */
-export const attachedBy = (statement: string): string | null => attach.exec(statement)?.[1] ?? null;
+export const attachedBy = (statement: string): string | null => attach.exec(statement)?.[2] ?? null;
+
+/** The table to which a statement attaches a partition; null for other statements. */
+export const attachedTo = (statement: string): string | null => attach.exec(statement)?.[1] ?? null;

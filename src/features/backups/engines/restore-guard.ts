@@ -23,7 +23,8 @@ export const guardConstraint = ({ name, roles }: Guard): string =>
 /** Tables before their partitions and children, which inherit the guard. A temporary table can get it by `LIKE`, and belongs to its session. */
 const selectGuarded = `
   SELECT conrelid::text AS oid, conrelid::regclass::text AS name, conname AS guard, coninhcount > 0 AS is_inherited,
-         CASE relkind WHEN 'f' THEN 'FOREIGN TABLE' ELSE 'TABLE' END AS kind
+         CASE relkind WHEN 'f' THEN 'FOREIGN TABLE' ELSE 'TABLE' END AS kind,
+         (SELECT inhparent::regclass::text FROM pg_inherits WHERE inhrelid = conrelid AND relispartition) AS parent
     FROM pg_constraint JOIN pg_class ON pg_class.oid = conrelid
    WHERE contype = 'c' AND starts_with(conname, $1) AND relpersistence <> 't' ORDER BY is_inherited, conrelid`;
 
@@ -69,10 +70,13 @@ export async function dropGuardedTables(
       const [row] = await session.rows(found, [prefix, table]);
       // It has gone with an earlier table.
       if (row === undefined) return;
+      const { parent } = row;
+      // CASCADE would drop the foreign keys that refer to the parent. This fails instead if a row refers to the partition.
+      const detach = typeof parent === 'string' ? `ALTER TABLE ${parent} DETACH PARTITION ${table};` : '';
       // The comment locks the table, and fails if a load that was given up has opened it just now.
       await session.query(
         `COMMENT ON CONSTRAINT ${quoteIdentifier(textOf(row, 'guard'))} ON ${table} IS NULL;
-         DROP ${textOf(row, 'kind')} ${table} CASCADE`,
+         ${detach} DROP ${textOf(row, 'kind')} ${table} CASCADE`,
         overAllTables,
       );
     });

@@ -29,9 +29,9 @@ import {
   type SelectedTable,
 } from '../table-rows/dump-program.ts';
 import { distributeAgain, distributionsOf, withoutGenerated } from '../table-rows/distributed-tables.ts';
+import { attachPartitions, changedTypes, splitAttachments } from '../table-rows/existing-definitions.ts';
 import { restoreObjects } from '../table-rows/large-objects.ts';
 import { loadingRoleOf, withLoadingRole } from '../table-rows/loading-role.ts';
-import { withoutTriggers } from '../table-rows/paused-triggers.ts';
 import { fitTables, keysOf, withoutKeys } from '../table-rows/restored-definitions.ts';
 import { hideRows, rowSecurityOf, secureTables, type RowSecurity } from '../table-rows/row-security.ts';
 import { storageParametersOf } from '../table-rows/storage-parameters.ts';
@@ -104,14 +104,15 @@ async function copyTables(copy: Copy): Promise<Static<typeof Loaded>> {
   const { report, signal } = context;
   const { tables } = request;
   const names = await namesOf(source, tables, signal);
-  const complaints = await createTables(copy, names);
+  const { complaints, attachments } = await createTables(copy, names);
   const oids = await withTextSession(superuser, signal, (to) => guardedOids(to, guard.name));
   await copyPersistence(source, superuser, tables, signal);
   const security = await withTextSession(source, signal, (session) =>
     rowSecurityOf(session, tables, 'everywhere'),
   );
   report({ doing: 'copying rows', done: 0, total: 0 });
-  await withoutTriggers(superuser, oids, signal, () => loadRows(copy, security));
+  await loadRows(copy, security);
+  complaints.push(...(await withTextSession(superuser, signal, (to) => attachPartitions(to, attachments))));
   const keys = await withTextSession(superuser, signal, (session) => keysOf(session, names));
   complaints.push(
     ...(await withTextSession(source, signal, (from) =>
@@ -125,7 +126,7 @@ async function copyTables(copy: Copy): Promise<Static<typeof Loaded>> {
       const refused = await distributeAgain(to, await distributionsOf(from, tables));
       const copies = refused.length === 0 ? 'distributed' : 'partitioned';
       for (const statement of await storageParametersOf(from, tables, copies)) await to.query(statement);
-      complaints.push(...refused);
+      complaints.push(...refused, ...(await changedTypes(from, to, names)));
     }),
   );
   return { complaints, oids: await withTextSession(superuser, signal, (to) => withoutGenerated(to, oids)) };
@@ -165,10 +166,13 @@ async function define(
 }
 
 /**
- * Creates empty tables with guards. Returns complaints.
+ * Creates empty tables with guards.
  * @throws KlusterError restored_table_exists, program_failed
  */
-async function createTables(copy: Copy, names: readonly string[]): Promise<string[]> {
+async function createTables(
+  copy: Copy,
+  names: readonly string[],
+): Promise<{ complaints: string[]; attachments: readonly string[] }> {
   const { context, request, source, superuser, guard } = copy;
   const { notes, keep, signal } = context;
   // An interrupted attempt may have left rows, and triggers that must not fire for the next ones.
@@ -176,7 +180,12 @@ async function createTables(copy: Copy, names: readonly string[]): Promise<strin
   await keep({ begun: true });
   const keys = await withTextSession(source, signal, (session) => keysOf(session, names));
   const fitting = { tables: names, guard: guardConstraint(guard), keys, shards: request.shards };
-  const complaints = await define(copy, 'pre-data', (definitions) => fitTables(definitions, fitting));
+  const attachments: string[] = [];
+  const complaints = await define(copy, 'pre-data', (definitions) => {
+    const split = splitAttachments(definitions, names);
+    attachments.push(...split.attachments);
+    return fitTables(split.rest, fitting);
+  });
   const withRows = await namesOf(
     source,
     request.tables.filter(({ hasRows }) => hasRows),
@@ -195,7 +204,7 @@ async function createTables(copy: Copy, names: readonly string[]): Promise<strin
     throw new KlusterError('program_failed', `${missing.join(', ')} could not be defined: ${hidden}`, {
       userValues: [complaints.join('\n')],
     });
-  return complaints;
+  return { complaints, attachments };
 }
 
 /** Those that exist, as PostgreSQL prints them. */

@@ -1,0 +1,76 @@
+/** What restored tables take from the target instead of the dump: a parent, and the types of their columns. */
+import { errorText } from '../../../../base/core/errors/kluster-error.ts';
+import { isPassingFault } from '../../../../base/engines/faults.ts';
+import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
+import { overAllTables, textOf, type SqlSession } from '../../../../base/engines/sql.ts';
+import { attachedTo, changeStatements } from '../../core/dump-statements.ts';
+
+/**
+ * Takes the statements out of a dump that attach a partition to a table that is not restored. They must wait for the rows, which the
+ * triggers of that table would change.
+ */
+export function splitAttachments(
+  dump: string,
+  restored: readonly string[],
+): { readonly rest: string; readonly attachments: readonly string[] } {
+  const tables = new Set(restored);
+  const attachments: string[] = [];
+  const rest = changeStatements(dump, (statement) => {
+    const parent = attachedTo(statement);
+    if (parent === null || tables.has(parent)) return statement;
+    attachments.push(statement);
+    return '';
+  });
+  return { rest, attachments };
+}
+
+/** Returns a complaint for each partition that its table refuses. It stays a table of its own. */
+export async function attachPartitions(
+  session: SqlSession,
+  attachments: readonly string[],
+): Promise<readonly string[]> {
+  const complaints: string[] = [];
+  for (const statement of attachments) {
+    try {
+      await session.query(statement, overAllTables);
+    } catch (error) {
+      if (!(error instanceof EngineSqlError) || isPassingFault(error)) throw error;
+      complaints.push(`${errorText(error)}: ${statement}`);
+    }
+  }
+  return complaints;
+}
+
+/** The type of each column, with the types that its domains, arrays and rows consist of. */
+const selectTypes = `
+  WITH RECURSIVE part (name, type, modifier) AS (
+    SELECT format('%s.%I', attrelid::regclass, attname), atttypid, atttypmod
+      FROM json_array_elements_text($1::json) AS given JOIN pg_attribute ON attrelid = to_regclass(given)
+     WHERE attnum > 0 AND NOT attisdropped
+    UNION
+    SELECT name, inside.* FROM part JOIN pg_type ON pg_type.oid = type CROSS JOIN LATERAL (
+      SELECT typbasetype, typtypmod WHERE typtype = 'd'
+      UNION ALL SELECT typelem, modifier WHERE typelem <> 0
+      UNION ALL SELECT atttypid, atttypmod FROM pg_attribute WHERE attrelid = typrelid AND attnum > 0 AND NOT attisdropped) AS inside)
+  SELECT name, string_agg(format_type(type, modifier), ', ' ORDER BY format_type(type, modifier) COLLATE "C") AS types
+    FROM part GROUP BY name ORDER BY name COLLATE "C"`;
+
+async function typesOf(session: SqlSession, tables: readonly string[]): Promise<ReadonlyMap<string, string>> {
+  const rows = await session.rows(selectTypes, [JSON.stringify(tables)]);
+  return new Map(rows.map((row) => [textOf(row, 'name'), textOf(row, 'types')]));
+}
+
+/** Returns a complaint for each column that has got another type. A wider one is harmless, so the tables are restored all the same. */
+export async function changedTypes(
+  from: SqlSession,
+  to: SqlSession,
+  tables: readonly string[],
+): Promise<readonly string[]> {
+  const [former, present] = [await typesOf(from, tables), await typesOf(to, tables)];
+  return [...present].flatMap(([column, types]) => {
+    const before = former.get(column) ?? types;
+    return before === types
+      ? []
+      : [`the values of ${column} may be rounded: its type was ${before}, and is ${types}`];
+  });
+}
