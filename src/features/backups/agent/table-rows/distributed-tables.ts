@@ -24,7 +24,7 @@ export async function generatedPartitions(session: SqlSession): Promise<Readonly
   return new Set(rows.map((row) => textOf(row, 'name')));
 }
 
-/** A new distribution replaces the generated partitions, and they cannot be dropped without their table. */
+/** A new distribution replaces the generated partitions. They can be dropped without their table only after a detachment. */
 export async function withoutGenerated(session: SqlSession, oids: readonly string[]): Promise<string[]> {
   const rows = await session.rows(`SELECT inhrelid::text AS oid FROM pg_inherits WHERE ${isGenerated}`);
   const generated = new Set(rows.map((row) => textOf(row, 'oid')));
