@@ -79,6 +79,45 @@ test('a partition whose rows violate a foreign key of its table stays a table of
   expect([await rows('t'), await rows('t1')]).toEqual(['', both]);
 });
 
+const indexed = [
+  'ALTER TABLE t ADD UNIQUE (v, id) DEFERRABLE',
+  'CREATE INDEX "an ON ONLY index" ON t (v DESC) WHERE id > 0',
+  'CREATE UNIQUE INDEX ON t (id, lower(v))',
+];
+
+test.each(['', spread])('a partition %s has each index once, and before it is attached', async (clause) => {
+  const { restore, run, rows } = await scene([...ranged(clause), ...indexed], 't1');
+  const count = "SELECT count(*) FROM pg_index WHERE indrelid = 't1'::regclass";
+  await run(
+    parent,
+    ...indexed,
+    'CREATE INDEX newer ON t (v)',
+    `CREATE FUNCTION early() RETURNS event_trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$ BEGIN
+       IF current_query() LIKE 'ALTER TABLE ONLY %.t ATTACH%' THEN ASSERT (${count}) = 5; END IF; END $$`,
+    'CREATE EVENT TRIGGER early ON ddl_command_start EXECUTE FUNCTION early()',
+  );
+  const outcome = await restore();
+  await run('DROP EVENT TRIGGER early');
+  expect([outcome, await rows('t'), await rows(`(${count})`)]).toEqual(['done', both, '(5)']);
+});
+
+test('a partition whose rows violate a newer key of its table stays a table of its own', async () => {
+  const { restore, run, rows } = await scene(
+    [parent.replace(' PRIMARY KEY', ''), ...ranged().slice(1), "INSERT INTO t VALUES (1, 'a')"],
+    't1',
+  );
+  await run(parent.replace(' PRIMARY KEY', ''), 'CREATE UNIQUE INDEX ON t (id)');
+  expect(await restore()).toMatch(/^done: .*unique.*ATTACH PARTITION/s);
+  expect([await rows('t'), await rows('t1')]).toEqual(['', `(1,a)${both}`]);
+});
+
+test('a partition whose table is missing stays a table of its own', async () => {
+  const { restore, run, rows } = await scene(ranged(), 't1');
+  expect(await restore()).toMatch(/^done: .*does not exist.*ATTACH PARTITION/s);
+  expect(await rows('t1')).toBe(both);
+  await expect(run("INSERT INTO t1 VALUES (1, 'c')")).rejects.toMatchObject({ code: '23505' });
+});
+
 const interrupt = (): Promise<never> => Promise.reject(new Error('ended'));
 
 test.each(['', spread])(

@@ -82,3 +82,9 @@ export const attachedBy = (statement: string): string | null => attach.exec(stat
 
 /** The table to which a statement attaches a partition; null for other statements. */
 export const attachedTo = (statement: string): string | null => attach.exec(statement)?.[1] ?? null;
+
+const indexOnOnly = new RegExp(String.raw`^(CREATE (?:UNIQUE )?INDEX ${identifier} ON )ONLY `);
+
+/** A statement for a key or an index, without the words that depend on whether the session sees its table as a foreign one. */
+export const plainIndexStatement = (statement: string): string =>
+  statement.replace(/^ALTER FOREIGN /, 'ALTER ').replace(indexOnOnly, '$1');

@@ -20,6 +20,8 @@ import { sessionOptions } from '../../../../base/engines/postgres/session-settin
 import { withTextSession } from '../../../../base/engines/postgres/text-session.ts';
 import { textOf } from '../../../../base/engines/sql.ts';
 import { parseBody } from '../../../../agent/bodies.ts';
+import { attachPartitions, splitAttachments } from '../table-rows/attachments.ts';
+import { changedTypes } from '../table-rows/column-types.ts';
 import {
   ComputeDatabase,
   connectionOptions,
@@ -29,10 +31,14 @@ import {
   type SelectedTable,
 } from '../table-rows/dump-program.ts';
 import { distributeAgain, distributionsOf, withoutGenerated } from '../table-rows/distributed-tables.ts';
-import { attachPartitions, changedTypes, splitAttachments } from '../table-rows/existing-definitions.ts';
 import { restoreObjects } from '../table-rows/large-objects.ts';
 import { loadingRoleOf, withLoadingRole } from '../table-rows/loading-role.ts';
-import { fitTables, keysOf, withoutKeys } from '../table-rows/restored-definitions.ts';
+import {
+  fitTables,
+  indexStatementsOf,
+  primaryKeysOf,
+  withoutIndexes,
+} from '../table-rows/restored-definitions.ts';
 import { hideRows, rowSecurityOf, secureTables, type RowSecurity } from '../table-rows/row-security.ts';
 import { storageParametersOf } from '../table-rows/storage-parameters.ts';
 import { persistenceOf } from '../table-rows/unlogged-tables.ts';
@@ -113,12 +119,12 @@ async function copyTables(copy: Copy): Promise<Static<typeof Loaded>> {
   report({ doing: 'copying rows', done: 0, total: 0 });
   await loadRows(copy, security);
   complaints.push(...(await withTextSession(superuser, signal, (to) => attachPartitions(to, attachments))));
-  const keys = await withTextSession(superuser, signal, (session) => keysOf(session, names));
+  const indexes = await withTextSession(superuser, signal, (session) => indexStatementsOf(session, names));
   complaints.push(
     ...(await withTextSession(source, signal, (from) =>
       withTextSession(superuser, signal, (to) => restoreObjects(from, to, request)),
     )),
-    ...(await define(copy, 'post-data', (definitions) => withoutKeys(definitions, keys))),
+    ...(await define(copy, 'post-data', (definitions) => withoutIndexes(definitions, indexes))),
   );
   await withTextSession(source, signal, (from) =>
     withTextSession(superuser, signal, async (to) => {
@@ -178,8 +184,8 @@ async function createTables(
   // An interrupted attempt may have left rows, and triggers that must not fire for the next ones.
   await withTextSession(superuser, signal, (session) => dropGuardedTables(session, guard.name, signal));
   await keep({ begun: true });
-  const keys = await withTextSession(source, signal, (session) => keysOf(session, names));
-  const fitting = { tables: names, guard: guardConstraint(guard), keys, shards: request.shards };
+  const primaryKeys = await withTextSession(source, signal, (session) => primaryKeysOf(session, names));
+  const fitting = { tables: names, guard: guardConstraint(guard), primaryKeys, shards: request.shards };
   const attachments: string[] = [];
   const complaints = await define(copy, 'pre-data', (definitions) => {
     const split = splitAttachments(definitions, names);

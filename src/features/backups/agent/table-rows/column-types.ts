@@ -1,45 +1,5 @@
-/** What restored tables take from the target instead of the dump: a parent, and the types of their columns. */
-import { errorText } from '../../../../base/core/errors/kluster-error.ts';
-import { isPassingFault } from '../../../../base/engines/faults.ts';
-import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
-import { overAllTables, textOf, type SqlSession } from '../../../../base/engines/sql.ts';
-import { attachedTo, changeStatements } from '../../core/dump-statements.ts';
-
-/**
- * Takes the statements out of a dump that attach a partition to a table that is not restored. They must wait for the rows, which the
- * triggers of that table would change.
- */
-export function splitAttachments(
-  dump: string,
-  restored: readonly string[],
-): { readonly rest: string; readonly attachments: readonly string[] } {
-  const tables = new Set(restored);
-  const attachments: string[] = [];
-  const rest = changeStatements(dump, (statement) => {
-    const parent = attachedTo(statement);
-    if (parent === null || tables.has(parent)) return statement;
-    attachments.push(statement);
-    return '';
-  });
-  return { rest, attachments };
-}
-
-/** Returns a complaint for each partition that its table refuses. It stays a table of its own. */
-export async function attachPartitions(
-  session: SqlSession,
-  attachments: readonly string[],
-): Promise<readonly string[]> {
-  const complaints: string[] = [];
-  for (const statement of attachments) {
-    try {
-      await session.query(statement, overAllTables);
-    } catch (error) {
-      if (!(error instanceof EngineSqlError) || isPassingFault(error)) throw error;
-      complaints.push(`${errorText(error)}: ${statement}`);
-    }
-  }
-  return complaints;
-}
+/** Restored tables take domains, row types and inherited columns from the target instead of the dump. */
+import { textOf, type SqlSession } from '../../../../base/engines/sql.ts';
 
 /** The type of each column, with the types that its domains, arrays and rows consist of. */
 const selectTypes = `
