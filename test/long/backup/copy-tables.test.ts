@@ -91,14 +91,36 @@ test.each(['', spread])('a partition %s has each index once, and before it is at
   await run(
     parent,
     ...indexed,
-    'CREATE INDEX newer ON t (v)',
     `CREATE FUNCTION early() RETURNS event_trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$ BEGIN
-       IF current_query() LIKE 'ALTER TABLE ONLY %.t ATTACH%' THEN ASSERT (${count}) = 5; END IF; END $$`,
+       IF current_query() LIKE 'ALTER TABLE ONLY %.t ATTACH%' THEN ASSERT (${count}) = 4; END IF; END $$`,
     'CREATE EVENT TRIGGER early ON ddl_command_start EXECUTE FUNCTION early()',
   );
   const outcome = await restore();
   await run('DROP EVENT TRIGGER early');
-  expect([outcome, await rows('t'), await rows(`(${count})`)]).toEqual(['done', both, '(5)']);
+  expect([outcome, await rows('t'), await rows(`(${count})`)]).toEqual(['done', both, '(4)']);
+});
+
+const [ownUnique, plain] = ['CREATE UNIQUE INDEX ON t1 (v)', 'CREATE INDEX ON t (v)'];
+const renames = ['ALTER TABLE t RENAME v TO w', 'ALTER TABLE t RENAME id TO v'];
+
+test.each<[string, string[], string[]]>([
+  ['the name of an index of its table', [ownUnique, plain], [plain]],
+  ['the name of a newer index', [ownUnique], [plain]],
+  ['renamed columns', [plain, ownUnique, ...renames], [plain, ...renames]],
+  ['another name', ['ALTER INDEX t1_pkey RENAME TO k', ownUnique], ['ALTER INDEX t_pkey RENAME TO l']],
+])('a partition keeps its unique index beside %s', async (_, past, present) => {
+  const { restore, run, rows } = await scene([...ranged(), ...past], 't1');
+  await run(parent, ...present);
+  expect([await restore(), await rows('t')]).toEqual(['done', both]);
+  await expect(run("INSERT INTO t VALUES (3, 'a')")).rejects.toMatchObject({ code: '23505' });
+});
+
+test('a partition keeps its primary key if its table has another one', async () => {
+  const { restore, run, rows } = await scene(ranged(), 't1');
+  await run('CREATE TABLE t (id int, v text, PRIMARY KEY (id, v)) PARTITION BY RANGE (id)');
+  expect(await restore()).toMatch(/^done: .*ATTACH PARTITION/s);
+  expect([await rows('t'), await rows('t1')]).toEqual(['', both]);
+  await expect(run("INSERT INTO t1 VALUES (1, 'c')")).rejects.toMatchObject({ code: '23505' });
 });
 
 test('a partition whose rows violate a newer key of its table stays a table of its own', async () => {
@@ -142,6 +164,18 @@ test.each(['', spread])(
 test.each([
   ['an inherited column', 'CREATE TABLE p (v $)', 'CREATE TABLE t () INHERITS (p)', '1.234'],
   ['a domain', 'CREATE DOMAIN d AS $', 'CREATE TABLE t (v d)', '1.234'],
+  [
+    'a range',
+    'CREATE DOMAIN d AS $; CREATE TYPE y AS RANGE (subtype = d)',
+    'CREATE TABLE t (v y)',
+    "'[1.234,2)'",
+  ],
+  [
+    'a field beside similar ones',
+    'CREATE TYPE y AS (a $, b numeric(8,3), c numeric(8,1))',
+    'CREATE TABLE t (v y)',
+    '(1.234, 1, 1)',
+  ],
   ['an array of rows', 'CREATE TYPE y AS (n $)', 'CREATE TABLE t (v y[])', "'{(1.234)}'"],
 ])('the result names %s with a narrower type', async (_, type, table, value) => {
   const { restore, run } = await scene(
@@ -149,7 +183,7 @@ test.each([
     't',
   );
   await run(type.replace('$', 'numeric(8,1)'));
-  expect(await restore()).toMatch(/^done: the values of s\d+\.t\.v may be rounded: .*\(8,3\).*\(8,1\)/);
+  expect(await restore()).toMatch(/^done: the values of s\d+\.t\.v may have changed: .*\(8,3\).*\(8,1\)/);
 });
 
 test.each([

@@ -1,15 +1,12 @@
 import { expect, test } from 'vitest';
-import {
-  fitTables,
-  withoutIndexes,
-} from '../../../src/features/backups/agent/table-rows/restored-definitions.ts';
+import { fitTables } from '../../../src/features/backups/agent/table-rows/restored-definitions.ts';
 import { ordinaryTables } from '../../../src/features/backups/core/ordinary-tables.ts';
 
 const odd = 's."a ""$&\';\n\u2028.b"';
 const fitting = {
   tables: ['s.t', odd],
   guard: 'GUARD',
-  primaryKeys: new Map([['s.t', 'KEY']]),
+  keys: [{ table: 's.t', isPrimary: true, constraint: 'KEY' }],
   shards: { 1: '7' },
 };
 const on = (shard: string): string =>
@@ -52,13 +49,4 @@ test.for(['$$', '$_$', "'", '"'])('text between %s stays as it is', (quote) => {
   const text = dump(`FUNCTION f() AS ${quote}${quote === "'" ? inner.replaceAll("'", "''") : inner}${quote}`);
   expect(fitTables(text, fitting)).toBe(text);
   expect(ordinaryTables(text)).toBe(text);
-});
-
-test.for([
-  ['INDEX "i ON ONLY x" ON ONLY s.t USING btree (a)', true],
-  ['INDEX "i ON x" ON ONLY s.t USING btree (a)', false],
-  ['INDEX "i ON ONLY x" ON ONLY s.t USING btree (a DESC)', false],
-] as const)('an index that the table has is left out: %s', ([given, isLeftOut]) => {
-  const rest = withoutIndexes(dump(given), ['CREATE INDEX "i ON ONLY x" ON s.t USING btree (a);']);
-  expect(rest.includes(given)).toBe(!isLeftOut);
 });

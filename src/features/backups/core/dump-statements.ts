@@ -83,8 +83,13 @@ export const attachedBy = (statement: string): string | null => attach.exec(stat
 /** The table to which a statement attaches a partition; null for other statements. */
 export const attachedTo = (statement: string): string | null => attach.exec(statement)?.[1] ?? null;
 
-const indexOnOnly = new RegExp(String.raw`^(CREATE (?:UNIQUE )?INDEX ${identifier} ON )ONLY `);
+const attachIndex = new RegExp(String.raw`^ALTER INDEX (${qualified}) ATTACH PARTITION `);
 
-/** A statement for a key or an index, without the words that depend on whether the session sees its table as a foreign one. */
-export const plainIndexStatement = (statement: string): string =>
-  statement.replace(/^ALTER FOREIGN /, 'ALTER ').replace(indexOnOnly, '$1');
+/** The index to which a statement attaches another one; null for other statements. */
+export const indexAttachedTo = (statement: string): string | null => attachIndex.exec(statement)?.[1] ?? null;
+
+const addKey = String.raw`ALTER (?:FOREIGN )?TABLE ONLY ${qualified}\n {4}ADD CONSTRAINT ${identifier} (?:PRIMARY KEY|UNIQUE|EXCLUDE)`;
+const indexOrSetting = new RegExp(`^(?:SET|CREATE (?:UNIQUE )?INDEX|ALTER INDEX|${addKey}) `);
+
+/** Every dump begins with settings. The keys and indexes are the next of the definitions that come after the rows. */
+export const isIndexOrSetting = (statement: string): boolean => indexOrSetting.test(statement);

@@ -20,7 +20,7 @@ import { sessionOptions } from '../../../../base/engines/postgres/session-settin
 import { withTextSession } from '../../../../base/engines/postgres/text-session.ts';
 import { textOf } from '../../../../base/engines/sql.ts';
 import { parseBody } from '../../../../agent/bodies.ts';
-import { attachPartitions, splitAttachments } from '../table-rows/attachments.ts';
+import { parentIndexes, splitAttachments, withAttachments } from '../table-rows/attachments.ts';
 import { changedTypes } from '../table-rows/column-types.ts';
 import {
   ComputeDatabase,
@@ -33,12 +33,7 @@ import {
 import { distributeAgain, distributionsOf, withoutGenerated } from '../table-rows/distributed-tables.ts';
 import { restoreObjects } from '../table-rows/large-objects.ts';
 import { loadingRoleOf, withLoadingRole } from '../table-rows/loading-role.ts';
-import {
-  fitTables,
-  indexStatementsOf,
-  primaryKeysOf,
-  withoutIndexes,
-} from '../table-rows/restored-definitions.ts';
+import { fitTables, keysOf, withoutKeys } from '../table-rows/restored-definitions.ts';
 import { hideRows, rowSecurityOf, secureTables, type RowSecurity } from '../table-rows/row-security.ts';
 import { storageParametersOf } from '../table-rows/storage-parameters.ts';
 import { persistenceOf } from '../table-rows/unlogged-tables.ts';
@@ -118,13 +113,15 @@ async function copyTables(copy: Copy): Promise<Static<typeof Loaded>> {
   );
   report({ doing: 'copying rows', done: 0, total: 0 });
   await loadRows(copy, security);
-  complaints.push(...(await withTextSession(superuser, signal, (to) => attachPartitions(to, attachments))));
-  const indexes = await withTextSession(superuser, signal, (session) => indexStatementsOf(session, names));
+  const indexes = await withTextSession(source, signal, (session) => parentIndexes(session, attachments));
+  const keys = await withTextSession(superuser, signal, (session) => keysOf(session, names));
   complaints.push(
     ...(await withTextSession(source, signal, (from) =>
       withTextSession(superuser, signal, (to) => restoreObjects(from, to, request)),
     )),
-    ...(await define(copy, 'post-data', (definitions) => withoutIndexes(definitions, indexes))),
+    ...(await define(copy, 'post-data', (dump) =>
+      withAttachments(withoutKeys(dump, keys), attachments, indexes),
+    )),
   );
   await withTextSession(source, signal, (from) =>
     withTextSession(superuser, signal, async (to) => {
@@ -184,8 +181,8 @@ async function createTables(
   // An interrupted attempt may have left rows, and triggers that must not fire for the next ones.
   await withTextSession(superuser, signal, (session) => dropGuardedTables(session, guard.name, signal));
   await keep({ begun: true });
-  const primaryKeys = await withTextSession(source, signal, (session) => primaryKeysOf(session, names));
-  const fitting = { tables: names, guard: guardConstraint(guard), primaryKeys, shards: request.shards };
+  const keys = await withTextSession(source, signal, (session) => keysOf(session, names));
+  const fitting = { tables: names, guard: guardConstraint(guard), keys, shards: request.shards };
   const attachments: string[] = [];
   const complaints = await define(copy, 'pre-data', (definitions) => {
     const split = splitAttachments(definitions, names);

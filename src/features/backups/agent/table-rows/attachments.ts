@@ -1,9 +1,11 @@
-/** Restored partitions of tables that exist in the target. */
-import { errorText } from '../../../../base/core/errors/kluster-error.ts';
-import { isPassingFault } from '../../../../base/engines/faults.ts';
-import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
-import { overAllTables, textOf, type SqlSession } from '../../../../base/engines/sql.ts';
-import { attachedBy, attachedTo, changeStatements } from '../../core/dump-statements.ts';
+/** A restored partition of an existing table gets its rows and indexes as a table of its own, and is attached then. */
+import { textOf, type SqlSession } from '../../../../base/engines/sql.ts';
+import {
+  attachedTo,
+  changeStatements,
+  indexAttachedTo,
+  isIndexOrSetting,
+} from '../../core/dump-statements.ts';
 
 /**
  * Takes the statements out of a dump that attach a partition to a table that is not restored. They must wait for the rows, which the
@@ -24,42 +26,36 @@ export function splitAttachments(
   return { rest, attachments };
 }
 
-/** The statements that give the table $2 the keys and indexes of the partitioned table $1, in the order of ATTACH PARTITION. */
-const selectIndexes = `
-  SELECT coalesce('ALTER TABLE ' || $2 || ' ADD ' || pg_get_constraintdef(key.oid),
-                  format('CREATE %sINDEX ON %s %s', uniqueness, $2::text, substr(pg_get_indexdef(indexrelid), length(head) + 1))) AS statement
-    FROM pg_index JOIN pg_class ON pg_class.oid = indexrelid
-         LEFT JOIN pg_constraint AS key ON conindid = indexrelid AND contype IN ('p', 'u', 'x'),
-         LATERAL (SELECT CASE WHEN indisunique THEN 'UNIQUE ' ELSE '' END) AS kind (uniqueness),
-         format('CREATE %sINDEX %I ON ONLY %s ', uniqueness, relname, indrelid::regclass) AS head
-   WHERE indrelid = to_regclass($1) AND relkind = 'I' ORDER BY indexrelid`;
-
-/** Returns the error if the server refuses the statement. */
-async function refusalOf(session: SqlSession, statement: string): Promise<string | null> {
-  try {
-    await session.query(statement, overAllTables);
-    return null;
-  } catch (error) {
-    if (!(error instanceof EngineSqlError) || isPassingFault(error)) throw error;
-    return errorText(error);
-  }
+/** The indexes of the tables that get these partitions. The session needs an empty search_path. */
+export async function parentIndexes(
+  session: SqlSession,
+  attachments: readonly string[],
+): Promise<ReadonlySet<string>> {
+  const rows = await session.rows(
+    `SELECT indexrelid::regclass::text AS name
+       FROM json_array_elements_text($1::json) AS parent JOIN pg_index ON indrelid = to_regclass(parent)`,
+    [JSON.stringify(attachments.map((statement) => attachedTo(statement)))],
+  );
+  return new Set(rows.map((row) => textOf(row, 'name')));
 }
 
 /**
- * The session needs an empty search_path.
- * @returns a complaint for each partition that its table refuses. It stays a table of its own.
+ * Puts the attachments into the definitions that come after the rows. They follow the indexes, which they would otherwise build while the
+ * table's writers wait, and they precede the statements for inherited triggers.
+ * @param indexes the dump attaches indexes to these, by names that may have changed. ATTACH PARTITION pairs them by their definitions.
  */
-export async function attachPartitions(
-  session: SqlSession,
+export function withAttachments(
+  dump: string,
   attachments: readonly string[],
-): Promise<readonly string[]> {
-  const complaints: string[] = [];
-  for (const attachment of attachments) {
-    // The attachment would build them while the writers of the table wait. It also reports why one cannot be built.
-    for (const row of await session.rows(selectIndexes, [attachedTo(attachment), attachedBy(attachment)]))
-      await refusalOf(session, textOf(row, 'statement'));
-    const refusal = await refusalOf(session, attachment);
-    if (refusal !== null) complaints.push(`${refusal}: ${attachment}`);
-  }
-  return complaints;
+  indexes: ReadonlySet<string>,
+): string {
+  let left = 0;
+  const rest = changeStatements(dump, (statement) => {
+    if (indexes.has(indexAttachedTo(statement) ?? '')) return '';
+    if (isIndexOrSetting(statement)) left += 1;
+    return statement;
+  });
+  return changeStatements(rest, (statement) =>
+    isIndexOrSetting(statement) && (left -= 1) === 0 ? [statement, ...attachments].join('\n') : statement,
+  );
 }

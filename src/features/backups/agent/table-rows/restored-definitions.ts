@@ -5,7 +5,6 @@ import {
   changeStatements,
   createTableText,
   parseCreateTable,
-  plainIndexStatement,
   withConstraint,
 } from '../../core/dump-statements.ts';
 
@@ -15,28 +14,37 @@ export interface Fitting {
   /** The constraint that keeps writers out. A later statement would let them in before it. */
   readonly guard: string;
   /** Of the source. */
-  readonly primaryKeys: ReadonlyMap<string, string>;
+  readonly keys: readonly Key[];
   /** Shard numbers of the source with those of the target. */
   readonly shards: Readonly<Record<string, string>>;
 }
 
-/** The primary keys of these tables: `CONSTRAINT`, its name and its definition. The session needs an empty search_path. */
-export async function primaryKeysOf(
-  session: SqlSession,
-  tables: readonly string[],
-): Promise<ReadonlyMap<string, string>> {
+export interface Key {
+  readonly table: string;
+  readonly isPrimary: boolean;
+  /** `CONSTRAINT`, its name and its definition. */
+  readonly constraint: string;
+}
+
+/** The primary keys and unique constraints of these tables. The session needs an empty search_path. */
+export async function keysOf(session: SqlSession, tables: readonly string[]): Promise<readonly Key[]> {
   const rows = await session.rows(
-    `SELECT name, format('CONSTRAINT %I %s', conname, pg_get_constraintdef(oid)) AS text
+    `SELECT name, contype = 'p' AS is_primary, format('CONSTRAINT %I %s', conname, pg_get_constraintdef(oid)) AS text
        FROM json_array_elements_text($1::json) AS name JOIN pg_constraint ON conrelid = to_regclass(name)
-      WHERE contype = 'p'`,
+      WHERE contype IN ('p', 'u')`,
     [JSON.stringify(tables)],
   );
-  return new Map(rows.map((row) => [textOf(row, 'name'), textOf(row, 'text')]));
+  return rows.map((row) => ({
+    table: textOf(row, 'name'),
+    isPrimary: row['is_primary'] === true,
+    constraint: textOf(row, 'text'),
+  }));
 }
 
 /** The definitions that come before the rows. */
-export function fitTables(dump: string, { tables, guard, primaryKeys, shards }: Fitting): string {
+export function fitTables(dump: string, { tables, guard, keys, shards }: Fitting): string {
   const restored = new Set(tables);
+  const primaryKeys = new Map(keys.filter((key) => key.isPrimary).map((key) => [key.table, key.constraint]));
   return changeStatements(dump, (statement) => {
     // Every database of a cluster has it.
     if (statement === 'CREATE SCHEMA kluster;') return '';
@@ -57,25 +65,12 @@ export function fitTables(dump: string, { tables, guard, primaryKeys, shards }: 
   });
 }
 
-/** The statements by which pg_dump creates the keys and indexes of these tables. The session needs an empty search_path. */
-export async function indexStatementsOf(
-  session: SqlSession,
-  tables: readonly string[],
-): Promise<readonly string[]> {
-  const rows = await session.rows(
-    `SELECT coalesce('ALTER TABLE ONLY ' || name || E'\\n    ADD CONSTRAINT ' || quote_ident(conname) || ' ' || pg_get_constraintdef(pg_constraint.oid),
-                     pg_get_indexdef(indexrelid)) || ';' AS statement
-       FROM json_array_elements_text($1::json) AS name JOIN pg_index ON indrelid = to_regclass(name)
-            LEFT JOIN pg_constraint ON conindid = indexrelid AND contype IN ('p', 'u', 'x')`,
-    [JSON.stringify(tables)],
+/** The definitions that come after the rows, without the keys that mirrored tables have from the start. */
+export function withoutKeys(dump: string, keys: readonly Key[]): string {
+  const needless = new Set(
+    keys.map(({ table, constraint }) => `TABLE ONLY ${table}\n    ADD ${constraint};`),
   );
-  return rows.map((row) => textOf(row, 'statement'));
-}
-
-/** The definitions that come after the rows, without the keys and indexes that mirrored tables and attached partitions have already. */
-export function withoutIndexes(dump: string, statements: readonly string[]): string {
-  const needless = new Set(statements.map((statement) => plainIndexStatement(statement)));
   return changeStatements(dump, (statement) =>
-    needless.has(plainIndexStatement(statement)) ? '' : statement,
+    needless.has(statement.replace(/^ALTER (?:FOREIGN )?/, '')) ? '' : statement,
   );
 }

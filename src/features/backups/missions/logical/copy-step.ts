@@ -155,7 +155,7 @@ async function copy(context: Context, copying: Copying, to: ComputeNode): Promis
     // E.g. a foreign key to a table that was not restored.
     if (complaints.length > 0)
       await context.note(
-        `${tablesText(wanted)} may lack definitions or have rounded values: the output of the step ${context.path} has the details`,
+        `${tablesText(wanted)} may lack definitions or have changed values: the output of the step ${context.path} has the details`,
       );
     return complaints;
   } catch (error) {
