@@ -115,6 +115,25 @@ test.each<[string, string[], string[]]>([
   await expect(run("INSERT INTO t VALUES (3, 'a')")).rejects.toMatchObject({ code: '23505' });
 });
 
+test('the result names a key that the table no longer has', async () => {
+  const { restore, run, rows } = await scene(ranged(), 't1');
+  await run(parent.replace('PRIMARY KEY', 'NOT NULL'));
+  expect(await restore()).toMatch(/^done: the index s\d+\.t1_pkey now belongs to its partition alone$/);
+  expect(await rows('t')).toBe(both);
+});
+
+test('a partition is attached after a deadlock with an application', async () => {
+  const { restore, run, rows } = await scene(ranged(), 't1');
+  await run(parent, 'CREATE TABLE td PARTITION OF t DEFAULT', "SET deadlock_timeout = '1min'");
+  await run('BEGIN', 'SELECT * FROM td');
+  const [outcome, watcher] = [restore(), await node.session()];
+  const waiting =
+    "SELECT FROM pg_stat_activity WHERE query LIKE 'ALTER TABLE%ATTACH%' AND wait_event_type = 'Lock'";
+  await vi.waitUntil(async () => (await watcher.query(waiting)).rowCount === 1, 30_000);
+  await run("INSERT INTO t VALUES (10, 'c')", 'COMMIT');
+  expect([await outcome, await rows('t')]).toEqual(['done', '(1,a)(10,c)(2,b)']);
+});
+
 test('a partition keeps its primary key if its table has another one', async () => {
   const { restore, run, rows } = await scene(ranged(), 't1');
   await run('CREATE TABLE t (id int, v text, PRIMARY KEY (id, v)) PARTITION BY RANGE (id)');

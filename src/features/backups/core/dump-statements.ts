@@ -83,13 +83,16 @@ export const attachedBy = (statement: string): string | null => attach.exec(stat
 /** The table to which a statement attaches a partition; null for other statements. */
 export const attachedTo = (statement: string): string | null => attach.exec(statement)?.[1] ?? null;
 
-const attachIndex = new RegExp(String.raw`^ALTER INDEX (${qualified}) ATTACH PARTITION `);
+const attachIndex = new RegExp(String.raw`^ALTER INDEX ${qualified} ATTACH PARTITION (${qualified});`);
 
-/** The index to which a statement attaches another one; null for other statements. */
-export const indexAttachedTo = (statement: string): string | null => attachIndex.exec(statement)?.[1] ?? null;
+/** The index that a statement attaches; null for other statements. */
+export const attachedIndex = (statement: string): string | null => attachIndex.exec(statement)?.[1] ?? null;
 
 const addKey = String.raw`ALTER (?:FOREIGN )?TABLE ONLY ${qualified}\n {4}ADD CONSTRAINT ${identifier} (?:PRIMARY KEY|UNIQUE|EXCLUDE)`;
-const indexOrSetting = new RegExp(`^(?:SET|CREATE (?:UNIQUE )?INDEX|ALTER INDEX|${addKey}) `);
+const indexHead = new RegExp(`^(?:CREATE (?:UNIQUE )?INDEX|ALTER INDEX|${addKey}) `);
 
-/** Every dump begins with settings. The keys and indexes are the next of the definitions that come after the rows. */
-export const isIndexOrSetting = (statement: string): boolean => indexOrSetting.test(statement);
+/** Whether a statement creates or changes an index, also that of a key. */
+export const isIndex = (statement: string): boolean => indexHead.test(statement);
+
+export const isSetting = (statement: string): boolean =>
+  /^(?:SET |SELECT pg_catalog\.set_config\()/.test(statement);

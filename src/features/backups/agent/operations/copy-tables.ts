@@ -20,7 +20,12 @@ import { sessionOptions } from '../../../../base/engines/postgres/session-settin
 import { withTextSession } from '../../../../base/engines/postgres/text-session.ts';
 import { textOf } from '../../../../base/engines/sql.ts';
 import { parseBody } from '../../../../agent/bodies.ts';
-import { parentIndexes, splitAttachments, withAttachments } from '../table-rows/attachments.ts';
+import {
+  attachPartitions,
+  inheritedIndexes,
+  splitAfterIndexes,
+  splitAttachments,
+} from '../table-rows/attachments.ts';
 import { changedTypes } from '../table-rows/column-types.ts';
 import {
   ComputeDatabase,
@@ -113,15 +118,11 @@ async function copyTables(copy: Copy): Promise<Static<typeof Loaded>> {
   );
   report({ doing: 'copying rows', done: 0, total: 0 });
   await loadRows(copy, security);
-  const indexes = await withTextSession(source, signal, (session) => parentIndexes(session, attachments));
-  const keys = await withTextSession(superuser, signal, (session) => keysOf(session, names));
   complaints.push(
     ...(await withTextSession(source, signal, (from) =>
       withTextSession(superuser, signal, (to) => restoreObjects(from, to, request)),
     )),
-    ...(await define(copy, 'post-data', (dump) =>
-      withAttachments(withoutKeys(dump, keys), attachments, indexes),
-    )),
+    ...(await completeTables(copy, names, attachments)),
   );
   await withTextSession(source, signal, (from) =>
     withTextSession(superuser, signal, async (to) => {
@@ -149,6 +150,25 @@ async function loadRows(
       to: { ...request.to, ...login },
     });
   });
+}
+
+/** Makes the definitions that come after the rows. Returns complaints. */
+async function completeTables(
+  copy: Copy,
+  names: readonly string[],
+  attachments: readonly string[],
+): Promise<readonly string[]> {
+  const { context, source, superuser } = copy;
+  const { signal } = context;
+  const keys = await withTextSession(superuser, signal, (session) => keysOf(session, names));
+  if (attachments.length === 0) return define(copy, 'post-data', (dump) => withoutKeys(dump, keys));
+  const inherited = await withTextSession(source, signal, (from) => inheritedIndexes(from, attachments));
+  const split = (dump: string) => splitAfterIndexes(withoutKeys(dump, keys), inherited);
+  return [
+    ...(await define(copy, 'post-data', (dump) => split(dump).indexes)),
+    ...(await attachPartitions(superuser, attachments, inherited, signal)),
+    ...(await define(copy, 'post-data', (dump) => split(dump).rest)),
+  ];
 }
 
 /** Returns complaints. */
