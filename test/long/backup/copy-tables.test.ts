@@ -8,7 +8,8 @@ let node: ComputeNode;
 let scenes = 0;
 
 beforeAll(async () => {
-  node = await startComputeNode(15_671, ['autovacuum=off']);
+  // A session looks for a deadlock only once, so a test must have closed its cycle by then.
+  node = await startComputeNode(15_671, ['autovacuum=off', 'deadlock_timeout=5s']);
   await (await node.session()).query('CREATE DATABASE past');
 });
 
@@ -91,13 +92,15 @@ test.each(['', spread])('a partition %s has each index once, and before it is at
   await run(
     parent,
     ...indexed,
+    'CREATE TABLE seen (indexes int)',
     `CREATE FUNCTION early() RETURNS event_trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$ BEGIN
-       IF current_query() LIKE 'ALTER TABLE ONLY %.t ATTACH%' THEN ASSERT (${count}) = 4; END IF; END $$`,
+       IF current_query() LIKE 'ALTER TABLE ONLY %.t ATTACH%' THEN INSERT INTO seen ${count}; END IF; END $$`,
     'CREATE EVENT TRIGGER early ON ddl_command_start EXECUTE FUNCTION early()',
   );
   const outcome = await restore();
   await run('DROP EVENT TRIGGER early');
   expect([outcome, await rows('t'), await rows(`(${count})`)]).toEqual(['done', both, '(4)']);
+  expect(await rows('(SELECT DISTINCT * FROM seen)')).toBe('(4)');
 });
 
 const [ownUnique, plain] = ['CREATE UNIQUE INDEX ON t1 (v)', 'CREATE INDEX ON t (v)'];
@@ -122,23 +125,79 @@ test('the result names a key that the table no longer has', async () => {
   expect(await rows('t')).toBe(both);
 });
 
+async function untilAttachmentWaits(): Promise<void> {
+  const watcher = await node.session();
+  const waiting =
+    "SELECT FROM pg_stat_activity WHERE query LIKE 'ALTER TABLE%ATTACH%' AND wait_event_type = 'Lock'";
+  await vi.waitUntil(async () => (await watcher.query(waiting)).rowCount === 1, 30_000);
+}
+
 test('a partition is attached after a deadlock with an application', async () => {
   const { restore, run, rows } = await scene(ranged(), 't1');
   await run(parent, 'CREATE TABLE td PARTITION OF t DEFAULT', "SET deadlock_timeout = '1min'");
   await run('BEGIN', 'SELECT * FROM td');
-  const [outcome, watcher] = [restore(), await node.session()];
-  const waiting =
-    "SELECT FROM pg_stat_activity WHERE query LIKE 'ALTER TABLE%ATTACH%' AND wait_event_type = 'Lock'";
-  await vi.waitUntil(async () => (await watcher.query(waiting)).rowCount === 1, 30_000);
-  await run("INSERT INTO t VALUES (10, 'c')", 'COMMIT');
+  const outcome = restore();
+  await untilAttachmentWaits();
+  // The attachment holds the lock that this needs, and only gives it up as the victim of the deadlock.
+  await run('LOCK TABLE ONLY t IN SHARE MODE', "INSERT INTO t VALUES (10, 'c')", 'COMMIT');
   expect([await outcome, await rows('t')]).toEqual(['done', '(1,a)(10,c)(2,b)']);
 });
 
-test('a partition keeps its primary key if its table has another one', async () => {
-  const { restore, run, rows } = await scene(ranged(), 't1');
-  await run('CREATE TABLE t (id int, v text, PRIMARY KEY (id, v)) PARTITION BY RANGE (id)');
-  expect(await restore()).toMatch(/^done: .*ATTACH PARTITION/s);
-  expect([await rows('t'), await rows('t1')]).toEqual(['', both]);
+const keyed = (key: string): string =>
+  `CREATE TABLE t (id int NOT NULL, v text NOT NULL, ${key}) PARTITION BY RANGE (id)`;
+const keysOfPartition =
+  "(SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = 't1'::regclass AND contype = 'p')";
+const [narrow, wide, deferrable] = ['PRIMARY KEY (id)', 'PRIMARY KEY (id, v)', 'PRIMARY KEY (id) DEFERRABLE'];
+
+test.each([
+  [narrow, wide, ''],
+  [narrow, wide, spread],
+  [wide, narrow, ''],
+  [deferrable, narrow, ''],
+  [narrow, deferrable, ''],
+])('a partition with the %s gets the %s of its table %s', async (past, present, clause) => {
+  const { restore, run, rows } = await scene([keyed(past), ...ranged(clause).slice(1)], 't1');
+  await run(keyed(present));
+  expect(await restore()).toContain(`.t1 now has the ${present} of its table in place of its ${past}`);
+  expect([await rows('t'), await rows(keysOfPartition)]).toEqual([both, `("${present}")`]);
+  await expect(run("INSERT INTO t VALUES (1, 'a')")).rejects.toMatchObject({ code: '23505' });
+});
+
+test('a subpartition gets the primary key of the table', async () => {
+  const { restore, run, rows } = await scene(
+    [
+      keyed('CHECK (true)'),
+      ...ranged('PARTITION BY LIST (id)').slice(1, 2),
+      `CREATE TABLE t1a PARTITION OF t1 (${narrow}) DEFAULT`,
+      ...ranged().slice(2),
+    ],
+    't1',
+  );
+  await run(keyed(wide));
+  expect(await restore()).toContain(`.t1a now has the ${wide} of its table`);
+  expect(await rows('t')).toBe(both);
+});
+
+test('a partition keeps its primary key if that of its table is dropped meanwhile', async () => {
+  const { restore, run, rows } = await scene([keyed(narrow), ...ranged().slice(1)], 't1');
+  await run(keyed(wide), 'BEGIN', 'LOCK TABLE ONLY t IN SHARE MODE');
+  const outcome = restore();
+  await untilAttachmentWaits();
+  await run('ALTER TABLE t DROP CONSTRAINT t_pkey', 'COMMIT');
+  expect(await outcome).toContain('has changed meanwhile');
+  expect(await rows('t1')).toBe(both);
+  await expect(run("INSERT INTO t1 VALUES (1, 'c')")).rejects.toMatchObject({ code: '23505' });
+});
+
+test('a partition whose rows violate the newer primary key of its table keeps its own', async () => {
+  const { restore, run, rows } = await scene(
+    [keyed(wide), ...ranged().slice(1), "INSERT INTO t VALUES (1, 'c')"],
+    't1',
+  );
+  await run(parent);
+  expect(await restore()).toMatch(/^done: .*unique.*ATTACH PARTITION [^;]*;$/s);
+  expect([await rows('t'), await rows('t1')]).toEqual(['', '(1,a)(1,c)(2,b)']);
+  expect(await rows(keysOfPartition)).toBe(`("${wide}")`);
   await expect(run("INSERT INTO t1 VALUES (1, 'c')")).rejects.toMatchObject({ code: '23505' });
 });
 

@@ -22,7 +22,7 @@ import { textOf } from '../../../../base/engines/sql.ts';
 import { parseBody } from '../../../../agent/bodies.ts';
 import {
   attachPartitions,
-  inheritedIndexes,
+  partitionIndexes,
   splitAfterIndexes,
   splitAttachments,
 } from '../table-rows/attachments.ts';
@@ -162,7 +162,9 @@ async function completeTables(
   const { signal } = context;
   const keys = await withTextSession(superuser, signal, (session) => keysOf(session, names));
   if (attachments.length === 0) return define(copy, 'post-data', (dump) => withoutKeys(dump, keys));
-  const inherited = await withTextSession(source, signal, (from) => inheritedIndexes(from, attachments));
+  const inherited = await withTextSession(source, signal, (from) =>
+    partitionIndexes(from, attachments, 'inherited'),
+  );
   const split = (dump: string) => splitAfterIndexes(withoutKeys(dump, keys), inherited);
   return [
     ...(await define(copy, 'post-data', (dump) => split(dump).indexes)),
