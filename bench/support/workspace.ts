@@ -1,6 +1,7 @@
-import { chmod, mkdtemp, rm } from 'node:fs/promises';
+import { chmod, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { removeSockets } from '../../test/support/end-engines.ts';
 import { endProcess, leftProcesses } from '../../test/support/leftovers.ts';
 import { configureLoopback } from '../../test/support/loopback.ts';
 
@@ -25,6 +26,9 @@ export async function withWorkspace<T>(
   let unconfigure = (): Promise<void> => Promise.resolve();
   const removeAll = async (): Promise<void> => {
     await endAll(directory);
+    // Each benchmark has its instances in other places.
+    for (const entry of await readdir(directory, { recursive: true, withFileTypes: true }))
+      if (entry.isDirectory()) await removeSockets(join(entry.parentPath, entry.name));
     await rm(directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
     await unconfigure();
     await last();

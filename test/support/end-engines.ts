@@ -14,10 +14,12 @@ export async function endEngines(
 ): Promise<void> {
   for (const left of await leftProcesses({ id: directory, directory }, 0)) await endProcess(left);
   for (const { dataDirectory } of machines.filter((machine) => existsSync(machine.dataDirectory))) {
-    for (const name of await readdir(dataDirectory)) {
-      const home = join(dataDirectory, name);
-      for (const outside of directoriesOutside(home, socketDirectory(home)))
-        await rm(outside, { recursive: true, force: true });
-    }
+    for (const name of await readdir(dataDirectory)) await removeSockets(join(dataDirectory, name));
   }
+}
+
+/** An instance with a long path has them outside of its directory. */
+export async function removeSockets(home: string): Promise<void> {
+  for (const outside of directoriesOutside(home, socketDirectory(home)))
+    await rm(outside, { recursive: true, force: true });
 }
