@@ -207,6 +207,7 @@ test('psql loads copies of tables; a partitioned one is of one moment on all sha
     'CREATE TABLE "odd $$ na\'me" (id serial PRIMARY KEY, "a b" text DEFAULT \'x\') PARTITION BY HASH (id) WITH (shard = 2)',
     'CREATE TABLE odd_0 PARTITION OF "odd $$ na\'me" FOR VALUES WITH (MODULUS 2, REMAINDER 0) WITH (shard = 1)',
     'CREATE UNLOGGED TABLE odd_1 PARTITION OF "odd $$ na\'me" FOR VALUES WITH (MODULUS 2, REMAINDER 1) WITH (shard = 2)',
+    'ALTER TABLE odd_1 REPLICA IDENTITY FULL',
     'CREATE POLICY "all" ON odd_0 USING (id > 0)',
     'ALTER TABLE odd_0 ENABLE ROW LEVEL SECURITY',
     `INSERT INTO "odd $$ na'me" ("a b") SELECT E'tab\\t, line\\n, \\\\ ' || n FROM generate_series(1, 5000) n`,
@@ -226,7 +227,7 @@ test('psql loads copies of tables; a partitioned one is of one moment on all sha
   ]);
   await loadCopy(odd, 'loaded');
   const digest = `SELECT md5(string_agg(entry::text, ',' ORDER BY id)) || (SELECT policyname || qual FROM pg_policies)
-    || (SELECT relpersistence::text FROM pg_class WHERE relname = 'odd_1') AS v
+    || (SELECT concat(relpersistence, relreplident) FROM pg_class WHERE relname = 'odd_1') AS v
     FROM "odd $$ na'me" entry`;
   const home = installation.home.directory;
   const asked = ['connect', '--cluster', String(source), '--', '-At', '-d', 'loaded', '-c', digest];
@@ -331,9 +332,12 @@ test('single tables return, also beside the existing ones', async () => {
   await expect(query(source, 'DROP TABLE spread_1_p0')).rejects.toThrow('partition of distributed table');
   expect(await query(source, 'SELECT v FROM copies')).toEqual(['one']);
   expect(await query(source, 'SELECT v FROM secured')).toEqual(['visible']);
-  expect(await query(source, "SELECT relpersistence AS v FROM pg_class WHERE relname = 'secured'")).toEqual([
-    'u',
-  ]);
+  expect(
+    await query(
+      source,
+      "SELECT concat(relpersistence, relreplident) AS v FROM pg_class WHERE relname = 'secured'",
+    ),
+  ).toEqual(['ud']);
   expect(await query(source, "SELECT encode(lo_get(receipt), 'escape') AS v FROM secured")).toEqual(['paid']);
   expect(await query(source, "SELECT to_regclass('audited') IS NULL AS v")).toEqual(['true']);
   await query(source, "INSERT INTO others (v) VALUES ('newest')", "INSERT INTO copies (v) VALUES ('own id')");

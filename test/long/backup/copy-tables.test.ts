@@ -218,6 +218,19 @@ test('a partition whose table is missing stays a table of its own', async () => 
   await expect(run("INSERT INTO t1 VALUES (1, 'c')")).rejects.toMatchObject({ code: '23505' });
 });
 
+test.each(['', spread, 'WITH (shard = all)'])('tables %s keep their replica identities', async (clause) => {
+  const identities = { d: 'DEFAULT', f: 'FULL', i: 'USING INDEX i_pkey' };
+  const { restore, rows } = await scene(
+    Object.entries(identities).flatMap(([name, identity]) => [
+      ...filled(name, clause),
+      `ALTER TABLE ${name} REPLICA IDENTITY ${identity}`,
+    ]),
+  );
+  expect(await restore()).toBe('done');
+  const kept = "SELECT relname, relreplident FROM pg_class WHERE oid = ANY ('{d,f,i}'::regclass[])";
+  expect(await rows(`(${kept})`)).toBe('(d,d)(f,f)(i,i)');
+});
+
 const interrupt = (): Promise<never> => Promise.reject(new Error('ended'));
 
 test.each(['', spread])(

@@ -38,6 +38,7 @@ import {
 import { distributeAgain, distributionsOf, withoutGenerated } from '../table-rows/distributed-tables.ts';
 import { restoreObjects } from '../table-rows/large-objects.ts';
 import { loadingRoleOf, withLoadingRole } from '../table-rows/loading-role.ts';
+import { replicaIdentitiesOf } from '../table-rows/replica-identities.ts';
 import { fitTables, keysOf, withoutKeys } from '../table-rows/restored-definitions.ts';
 import { hideRows, rowSecurityOf, secureTables, type RowSecurity } from '../table-rows/row-security.ts';
 import { storageParametersOf } from '../table-rows/storage-parameters.ts';
@@ -112,7 +113,7 @@ async function copyTables(copy: Copy): Promise<Static<typeof Loaded>> {
   const names = await namesOf(source, tables, signal);
   const { complaints, attachments } = await createTables(copy, names);
   const oids = await withTextSession(superuser, signal, (to) => guardedOids(to, guard.name));
-  await copyPersistence(source, superuser, tables, signal);
+  await copyProperties(source, superuser, tables, signal);
   const security = await withTextSession(source, signal, (session) =>
     rowSecurityOf(session, tables, 'everywhere'),
   );
@@ -249,15 +250,17 @@ async function namesOf(
   return rows.map((row) => textOf(row, 'name'));
 }
 
-async function copyPersistence(
+/** Those that pg_dump leaves out for foreign tables. */
+async function copyProperties(
   source: Pipe['to'],
   target: Pipe['to'],
   tables: readonly SelectedTable[],
   signal: AbortSignal,
 ): Promise<void> {
-  const statements = await withTextSession(source, signal, (from) =>
-    persistenceOf(from, tables, 'distributed'),
-  );
+  const statements = await withTextSession(source, signal, async (from) => [
+    ...(await persistenceOf(from, tables, 'distributed')),
+    ...(await replicaIdentitiesOf(from, tables, 'foreign')),
+  ]);
   await withTextSession(target, signal, async (to) => {
     for (const statement of statements) await to.query(statement);
   });

@@ -16,6 +16,7 @@ import type { SealedFolder } from '../../vault/sealed-folder.ts';
 import { parseBody } from '../../../../agent/bodies.ts';
 import { selectedObjects } from '../table-rows/large-objects.ts';
 import { readRows } from '../table-rows/read-rows.ts';
+import { replicaIdentitiesOf } from '../table-rows/replica-identities.ts';
 import { rowSecurityOf } from '../table-rows/row-security.ts';
 import { withSnapshot } from '../table-rows/snapshot.ts';
 import { storageParametersOf } from '../table-rows/storage-parameters.ts';
@@ -105,9 +106,12 @@ async function store(context: OperationContext, request: Request, folder: Sealed
     const generated = await generatedPartitions(session);
     const dump = (options: readonly string[]) => definitions(context, selected, passwords.compute, options);
     await add(ordinaryTables(await dump(['--section=pre-data']), generated));
-    for (const statement of await persistenceOf(session, tables, 'partitioned')) await add(`${statement};\n`);
-    for (const statement of await storageParametersOf(session, tables, 'partitioned'))
-      await add(`${statement};\n`);
+    const properties = [
+      ...(await persistenceOf(session, tables, 'partitioned')),
+      ...(await storageParametersOf(session, tables, 'partitioned')),
+      ...(await replicaIdentitiesOf(session, tables, 'ordinary')),
+    ];
+    for (const statement of properties) await add(`${statement};\n`);
     for (const table of tables) for await (const lines of readRows(session, table)) await add(lines);
     for (const { id } of await selectedObjects(session, selected))
       for await (const statement of objectStatements(session, id)) await add(statement);
