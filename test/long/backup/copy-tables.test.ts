@@ -219,7 +219,7 @@ test('a partition whose table is missing stays a table of its own', async () => 
 });
 
 test.each(['', spread, 'WITH (shard = all)'])('tables %s keep their replica identities', async (clause) => {
-  const identities = { d: 'DEFAULT', f: 'FULL', i: 'USING INDEX i_pkey' };
+  const identities = { d: 'DEFAULT', f: 'FULL', i: 'USING INDEX i_pkey', n: 'NOTHING' };
   const { restore, rows } = await scene(
     Object.entries(identities).flatMap(([name, identity]) => [
       ...filled(name, clause),
@@ -227,8 +227,31 @@ test.each(['', spread, 'WITH (shard = all)'])('tables %s keep their replica iden
     ]),
   );
   expect(await restore()).toBe('done');
-  const kept = "SELECT relname, relreplident FROM pg_class WHERE oid = ANY ('{d,f,i}'::regclass[])";
-  expect(await rows(`(${kept})`)).toBe('(d,d)(f,f)(i,i)');
+  const kept = "SELECT relname, relreplident FROM pg_class WHERE oid = ANY ('{d,f,i,n}'::regclass[])";
+  expect(await rows(`(${kept})`)).toBe('(d,d)(f,f)(i,i)(n,n)');
+});
+
+const grouped = [...filled('t'), 'CREATE VIEW w AS SELECT id, v FROM t GROUP BY id'];
+const undefinedView = 'has not defined this view';
+
+test('a view that needs a key has no row before it is defined', async () => {
+  const { restore, rows } = await scene(grouped);
+  const afterRows = () => expect(rows('w')).rejects.toThrow(undefinedView);
+  expect([await restore({ afterRows }), await rows('w')]).toEqual(['done', both]);
+});
+
+test('a view whose definition fails gives no row to anything', async () => {
+  const { restore, run, rows } = await scene([
+    ...grouped,
+    'CREATE MATERIALIZED VIEW m AS TABLE w',
+    'CREATE TABLE u AS SELECT w FROM w',
+  ]);
+  const afterRows = () => run('ALTER TABLE t ADD CONSTRAINT t_pkey UNIQUE (id, v)');
+  expect(await restore({ afterRows })).toContain('CREATE OR REPLACE VIEW');
+  await expect(rows('w')).rejects.toThrow(undefinedView);
+  await expect(rows('m')).rejects.toMatchObject({ code: '55000' });
+  await run('CREATE OR REPLACE VIEW w AS TABLE t');
+  expect([await rows('w'), await rows('u')]).toEqual([both, '("(1,a)")("(2,b)")']);
 });
 
 const interrupt = (): Promise<never> => Promise.reject(new Error('ended'));

@@ -32,6 +32,13 @@ test.for([
   expect(fitTables(dump(given), fitting)).toBe(dump(wanted));
 });
 
+test('a restore makes the placeholder of a view unreadable, and no view that is like it', () => {
+  const placeholder = dump(`VIEW ${odd} AS\nSELECT\n    NULL::integer AS id`);
+  expect(fitTables(placeholder, fitting)).toMatch(/AS id\n {2}WHERE '[^']+'::text::boolean;\n$/);
+  const view = dump('VIEW s.v AS\n SELECT NULL::integer AS id');
+  expect(fitTables(view, fitting)).toBe(view);
+});
+
 test('a copy has a typed table as an ordinary one', () => {
   expect(ordinaryTables(dump(`FOREIGN TABLE s.t OF s.y${on('1')}`))).toBe(dump('TABLE s.t OF s.y'));
 });

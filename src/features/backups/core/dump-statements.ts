@@ -94,5 +94,11 @@ const indexHead = new RegExp(`^(?:CREATE (?:UNIQUE )?INDEX|ALTER INDEX|${addKey}
 /** Whether a statement creates or changes an index, also that of a key. */
 export const isIndex = (statement: string): boolean => indexHead.test(statement);
 
+/** The query of any other view begins with a space. */
+const placeholderView = new RegExp(String.raw`^CREATE VIEW ${qualified} AS\nSELECT[\n;]`);
+
+/** Whether a statement creates the placeholder for a view that can only be defined after the rows, e.g. because it needs a key. */
+export const isPlaceholderView = (statement: string): boolean => placeholderView.test(statement);
+
 export const isSetting = (statement: string): boolean =>
   /^(?:SET |SELECT pg_catalog\.set_config\()/.test(statement);

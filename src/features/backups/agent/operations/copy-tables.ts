@@ -15,17 +15,11 @@ import { hidden } from '../../../../base/core/user-values.ts';
 import { unseal } from '../../../../base/core/trust/seal.ts';
 import { pipePrograms } from '../../../../base/system/pipe-programs.ts';
 import { isPassingFault } from '../../../../base/engines/faults.ts';
-import { quoteIdentifier } from '../../../../base/engines/postgres/quote.ts';
 import { sessionOptions } from '../../../../base/engines/postgres/session-settings.ts';
 import { withTextSession } from '../../../../base/engines/postgres/text-session.ts';
 import { textOf } from '../../../../base/engines/sql.ts';
 import { parseBody } from '../../../../agent/bodies.ts';
-import {
-  attachPartitions,
-  partitionIndexes,
-  splitAfterIndexes,
-  splitAttachments,
-} from '../table-rows/attachments.ts';
+import { attachPartitions, partitionIndexes } from '../table-rows/attachments.ts';
 import { changedTypes } from '../table-rows/column-types.ts';
 import {
   ComputeDatabase,
@@ -39,8 +33,15 @@ import { distributeAgain, distributionsOf, withoutGenerated } from '../table-row
 import { restoreObjects } from '../table-rows/large-objects.ts';
 import { loadingRoleOf, withLoadingRole } from '../table-rows/loading-role.ts';
 import { replicaIdentitiesOf } from '../table-rows/replica-identities.ts';
-import { fitTables, keysOf, withoutKeys } from '../table-rows/restored-definitions.ts';
+import {
+  fitTables,
+  keysOf,
+  splitAfterIndexes,
+  splitAttachments,
+  withoutKeys,
+} from '../table-rows/restored-definitions.ts';
 import { hideRows, rowSecurityOf, secureTables, type RowSecurity } from '../table-rows/row-security.ts';
+import { namesParameter } from '../table-rows/selected-tables.ts';
 import { storageParametersOf } from '../table-rows/storage-parameters.ts';
 import { persistenceOf } from '../table-rows/unlogged-tables.ts';
 import { defineOperation, type OperationContext } from '../../../../agent/operations/operation.ts';
@@ -239,12 +240,11 @@ async function namesOf(
   tables: readonly SelectedTable[],
   signal: AbortSignal,
 ): Promise<readonly string[]> {
-  const names = tables.map(({ schema, table }) => `${quoteIdentifier(schema)}.${quoteIdentifier(table)}`);
   const rows = await withTextSession(database, signal, (session) =>
     session.rows(
       `SELECT to_regclass(name)::text AS name FROM json_array_elements_text($1::json) AS name
         WHERE to_regclass(name) IS NOT NULL`,
-      [JSON.stringify(names)],
+      [namesParameter(tables)],
     ),
   );
   return rows.map((row) => textOf(row, 'name'));

@@ -5,33 +5,7 @@ import { isPassingFault } from '../../../../base/engines/faults.ts';
 import { withTextSession } from '../../../../base/engines/postgres/text-session.ts';
 import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
 import { overAllTables, textOf, type SqlAddress, type SqlSession } from '../../../../base/engines/sql.ts';
-import {
-  attachedBy,
-  attachedIndex,
-  attachedTo,
-  changeStatements,
-  isIndex,
-  isSetting,
-} from '../../core/dump-statements.ts';
-
-/**
- * Takes the statements out of a dump that attach a partition to a table that is not restored. They must wait for the rows, which the
- * triggers of that table would change.
- */
-export function splitAttachments(
-  dump: string,
-  restored: readonly string[],
-): { readonly rest: string; readonly attachments: readonly string[] } {
-  const tables = new Set(restored);
-  const attachments: string[] = [];
-  const rest = changeStatements(dump, (statement) => {
-    const parent = attachedTo(statement);
-    if (parent === null || tables.has(parent)) return statement;
-    attachments.push(statement);
-    return '';
-  });
-  return { rest, attachments };
-}
+import { attachedBy, attachedTo } from '../../core/dump-statements.ts';
 
 /**
  * The indexes of these partitions that are attached to one of their table, or that are not. A table of its own has neither. The session
@@ -49,31 +23,6 @@ export async function partitionIndexes(
     [JSON.stringify(attachments.map((statement) => attachedBy(statement))), kind],
   );
   return new Set(rows.map((row) => textOf(row, 'name')));
-}
-
-/**
- * Divides the definitions that come after the rows. An attachment would build the indexes while the table's writers wait, so it follows
- * them. The rest can name inherited triggers.
- * @param inherited the dump attaches them by names that may have changed. ATTACH PARTITION pairs them by their definitions.
- */
-export function splitAfterIndexes(
-  dump: string,
-  inherited: ReadonlySet<string>,
-): { readonly indexes: string; readonly rest: string } {
-  let [count, end] = [0, 0];
-  const all = changeStatements(dump, (statement) => {
-    if (inherited.has(attachedIndex(statement) ?? '')) return '';
-    count += 1;
-    if (isIndex(statement)) end = count;
-    return statement;
-  });
-  const part = (isWanted: (place: number) => boolean): string => {
-    let place = 0;
-    return changeStatements(all, (statement) =>
-      isWanted((place += 1)) || isSetting(statement) ? statement : '',
-    );
-  };
-  return { indexes: part((place) => place <= end), rest: part((place) => place > end) };
 }
 
 /** Returns a complaint for each partition that its table refuses, and for each inherited index that the table no longer has. */
@@ -99,13 +48,18 @@ async function attach(
   statement: string,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
-  const keys = await withTextSession(target, signal, (session) => outdatedKeys(session, statement));
+  // Read once, because an attempt whose answer is lost may have replaced them.
+  let keys: readonly OutdatedKey[] | undefined;
   const end = performance.now() + overAllTables.timeoutMs;
   try {
     // It locks several tables, and so can meet an application in a deadlock.
     return await retry(
       { ...fixedDelay(1000), attempts: 10, deadline: () => end, signal, when: isPassingFault },
-      () => withTextSession(target, signal, (session) => attachOnce(session, statement, keys)),
+      () =>
+        withTextSession(target, signal, async (session) => {
+          keys ??= await outdatedKeys(session, statement);
+          return attachOnce(session, statement, keys);
+        }),
     );
   } catch (error) {
     if (!(error instanceof EngineSqlError) || isPassingFault(error)) throw error;

@@ -1,7 +1,7 @@
-import { quoteIdentifier } from '../../../../base/engines/postgres/quote.ts';
 import { EngineSqlError } from '../../../../base/engines/sql-error.ts';
 import { textOf, type SqlSession } from '../../../../base/engines/sql.ts';
 import type { SelectedTable } from './dump-program.ts';
+import { statementsFor } from './selected-tables.ts';
 
 const featureNotSupported = '0A000';
 
@@ -32,13 +32,11 @@ export async function withoutGenerated(session: SqlSession, oids: readonly strin
 }
 
 /** The statements that make copies of these tables distributed ones. pg_dump writes ordinary partitions. */
-export async function distributionsOf(
+export function distributionsOf(
   session: SqlSession,
   tables: readonly SelectedTable[],
 ): Promise<readonly string[]> {
-  const names = tables.map(({ schema, table }) => `${quoteIdentifier(schema)}.${quoteIdentifier(table)}`);
-  const rows = await session.rows(selectStatements, [JSON.stringify(names)]);
-  return rows.map((row) => textOf(row, 'statement'));
+  return statementsFor(session, selectStatements, tables);
 }
 
 /** Can be repeated. Returns a complaint for each statement that is refused, as it is by an extension before 1.9. */

@@ -5,6 +5,7 @@ import { quoteIdentifier, quoteText } from '../../../../base/engines/postgres/qu
 import { scramVerifier } from '../../../../base/engines/postgres/scram.ts';
 import { patientLogin, textOf, type SqlAddress, type SqlSession } from '../../../../base/engines/sql.ts';
 import type { SelectedTable } from './dump-program.ts';
+import { namesParameter } from './selected-tables.ts';
 
 interface Loading {
   /** A repeated call removes the role of an interrupted one. */
@@ -55,7 +56,6 @@ const cleanUpMs = 60_000;
  * functions of one owner would otherwise get the rights of the others.
  */
 async function grantsFor(session: SqlSession, tables: readonly SelectedTable[]): Promise<readonly string[]> {
-  const names = tables.map(({ schema, table }) => `${quoteIdentifier(schema)}.${quoteIdentifier(table)}`);
   const rows = await session.rows(
     `WITH given AS (SELECT to_regclass(name)::oid AS oid FROM json_array_elements_text($1::json) AS name),
           loaded AS (
@@ -71,7 +71,7 @@ async function grantsFor(session: SqlSession, tables: readonly SelectedTable[]):
        CROSS JOIN (SELECT count(DISTINCT relowner) FROM loaded JOIN pg_class ON pg_class.oid = loaded.oid) AS owners
      UNION SELECT DISTINCT format('USAGE ON SCHEMA %I', nspname)
        FROM loaded JOIN pg_class ON pg_class.oid = loaded.oid JOIN pg_namespace ON pg_namespace.oid = relnamespace`,
-    [JSON.stringify(names)],
+    [namesParameter(tables)],
   );
   return rows.map((row) => textOf(row, 'granted'));
 }

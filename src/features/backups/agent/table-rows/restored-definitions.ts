@@ -2,8 +2,13 @@
 import { textOf, type SqlSession } from '../../../../base/engines/sql.ts';
 import {
   asOrdinary,
+  attachedIndex,
+  attachedTo,
   changeStatements,
   createTableText,
+  isIndex,
+  isPlaceholderView,
+  isSetting,
   parseCreateTable,
   withConstraint,
 } from '../../core/dump-statements.ts';
@@ -41,6 +46,12 @@ export async function keysOf(session: SqlSession, tables: readonly string[]): Pr
   }));
 }
 
+/**
+ * A placeholder has one row of NULLs, and stays if the definition of its view fails. With this clause, reading it is an error. It is
+ * not dropped, because restored tables can have columns of its type.
+ */
+const unreadable = "\n  WHERE 'logical_restore has not defined this view: see the job'::text::boolean;";
+
 /** The definitions that come before the rows. */
 export function fitTables(dump: string, { tables, guard, keys, shards }: Fitting): string {
   const restored = new Set(tables);
@@ -48,6 +59,7 @@ export function fitTables(dump: string, { tables, guard, keys, shards }: Fitting
   return changeStatements(dump, (statement) => {
     // Every database of a cluster has it.
     if (statement === 'CREATE SCHEMA kluster;') return '';
+    if (isPlaceholderView(statement)) return statement.slice(0, -1) + unreadable;
     let table = parseCreateTable(statement);
     if (table === null) return statement;
     const isMirrored = table.server !== null && table.shard === 'all';
@@ -73,4 +85,48 @@ export function withoutKeys(dump: string, keys: readonly Key[]): string {
   return changeStatements(dump, (statement) =>
     needless.has(statement.replace(/^ALTER (?:FOREIGN )?/, '')) ? '' : statement,
   );
+}
+
+/**
+ * Takes the statements out of a dump that attach a partition to a table that is not restored. They must wait for the rows, which the
+ * triggers of that table would change.
+ */
+export function splitAttachments(
+  dump: string,
+  restored: readonly string[],
+): { readonly rest: string; readonly attachments: readonly string[] } {
+  const tables = new Set(restored);
+  const attachments: string[] = [];
+  const rest = changeStatements(dump, (statement) => {
+    const parent = attachedTo(statement);
+    if (parent === null || tables.has(parent)) return statement;
+    attachments.push(statement);
+    return '';
+  });
+  return { rest, attachments };
+}
+
+/**
+ * Divides the definitions that come after the rows. An attachment would build the indexes while the table's writers wait, so it follows
+ * them. The rest can name inherited triggers.
+ * @param inherited the dump attaches them by names that may have changed. ATTACH PARTITION pairs them by their definitions.
+ */
+export function splitAfterIndexes(
+  dump: string,
+  inherited: ReadonlySet<string>,
+): { readonly indexes: string; readonly rest: string } {
+  let [count, end] = [0, 0];
+  const all = changeStatements(dump, (statement) => {
+    if (inherited.has(attachedIndex(statement) ?? '')) return '';
+    count += 1;
+    if (isIndex(statement)) end = count;
+    return statement;
+  });
+  const part = (isWanted: (place: number) => boolean): string => {
+    let place = 0;
+    return changeStatements(all, (statement) =>
+      isWanted((place += 1)) || isSetting(statement) ? statement : '',
+    );
+  };
+  return { indexes: part((place) => place <= end), rest: part((place) => place > end) };
 }

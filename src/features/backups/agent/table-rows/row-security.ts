@@ -1,7 +1,7 @@
 import { errorText, KlusterError } from '../../../../base/core/errors/kluster-error.ts';
-import { quoteIdentifier } from '../../../../base/engines/postgres/quote.ts';
 import { textOf, type SqlSession } from '../../../../base/engines/sql.ts';
 import type { SelectedTable } from './dump-program.ts';
+import { namesParameter } from './selected-tables.ts';
 
 /** A part of the row level security of a table. */
 export interface RowSecurity {
@@ -51,8 +51,7 @@ export async function rowSecurityOf(
   tables: readonly SelectedTable[],
   where: 'shards' | 'everywhere',
 ): Promise<readonly RowSecurity[]> {
-  const names = tables.map(({ schema, table }) => `${quoteIdentifier(schema)}.${quoteIdentifier(table)}`);
-  const rows = await session.rows(selectStatements, [JSON.stringify(names), where]);
+  const rows = await session.rows(selectStatements, [namesParameter(tables), where]);
   return rows.map((row) => ({
     table: textOf(row, 'name'),
     part: textOf(row, 'part'),

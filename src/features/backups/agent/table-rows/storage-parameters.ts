@@ -1,6 +1,6 @@
-import { quoteIdentifier } from '../../../../base/engines/postgres/quote.ts';
-import { textOf, type SqlSession } from '../../../../base/engines/sql.ts';
+import type { SqlSession } from '../../../../base/engines/sql.ts';
 import type { SelectedTable } from './dump-program.ts';
+import { statementsFor } from './selected-tables.ts';
 
 /** The own parameters of a partition come last, so they win. */
 const selectStatements = `
@@ -18,12 +18,10 @@ const selectStatements = `
  * The statements for the storage parameters that pg_dump leaves out. The session needs an empty search_path.
  * @param copies what distributed tables become. A partitioned table cannot have parameters, so its partitions get them.
  */
-export async function storageParametersOf(
+export function storageParametersOf(
   session: SqlSession,
   tables: readonly SelectedTable[],
   copies: 'distributed' | 'partitioned',
 ): Promise<readonly string[]> {
-  const names = tables.map(({ schema, table }) => `${quoteIdentifier(schema)}.${quoteIdentifier(table)}`);
-  const rows = await session.rows(selectStatements, [JSON.stringify(names), copies]);
-  return rows.map((row) => textOf(row, 'statement'));
+  return statementsFor(session, selectStatements, tables, copies);
 }

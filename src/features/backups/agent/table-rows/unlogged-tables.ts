@@ -1,6 +1,6 @@
-import { quoteIdentifier } from '../../../../base/engines/postgres/quote.ts';
-import { textOf, type SqlSession } from '../../../../base/engines/sql.ts';
+import type { SqlSession } from '../../../../base/engines/sql.ts';
 import type { SelectedTable } from './dump-program.ts';
+import { statementsFor } from './selected-tables.ts';
 
 /**
  * A table stays logged if a logged one refers to it, because the key could not be restored. Extensions before 1.9 accepted such
@@ -35,12 +35,10 @@ const selectStatements = `
  * session needs an empty search_path.
  * @param copies what distributed tables become. For a partitioned table, only the flags of its partitions count.
  */
-export async function persistenceOf(
+export function persistenceOf(
   session: SqlSession,
   tables: readonly SelectedTable[],
   copies: 'distributed' | 'partitioned',
 ): Promise<readonly string[]> {
-  const names = tables.map(({ schema, table }) => `${quoteIdentifier(schema)}.${quoteIdentifier(table)}`);
-  const rows = await session.rows(selectStatements, [JSON.stringify(names), copies]);
-  return rows.map((row) => textOf(row, 'statement'));
+  return statementsFor(session, selectStatements, tables, copies);
 }
