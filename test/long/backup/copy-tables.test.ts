@@ -248,10 +248,39 @@ test('a view whose definition fails gives no row to anything', async () => {
   ]);
   const afterRows = () => run('ALTER TABLE t ADD CONSTRAINT t_pkey UNIQUE (id, v)');
   expect(await restore({ afterRows })).toContain('CREATE OR REPLACE VIEW');
-  await expect(rows('w')).rejects.toThrow(undefinedView);
+  for (const read of ['w', '(SELECT FROM w WHERE id = 1)'])
+    await expect(rows(read)).rejects.toThrow(undefinedView);
   await expect(rows('m')).rejects.toMatchObject({ code: '55000' });
   await run('CREATE OR REPLACE VIEW w AS TABLE t');
   expect([await rows('w'), await rows('u')]).toEqual([both, '("(1,a)")("(2,b)")']);
+});
+
+test('a constraint can read a view that needs a key', async () => {
+  const { restore, run, rows } = await scene([
+    ...grouped,
+    `CREATE FUNCTION is_free(x int) RETURNS boolean LANGUAGE sql SECURITY DEFINER SET search_path FROM CURRENT
+       AS 'SELECT NOT EXISTS (SELECT FROM w WHERE id = x)'`,
+    'CREATE TABLE u (id int CHECK (is_free(id)))',
+    'INSERT INTO u VALUES (7)',
+  ]);
+  expect([await restore(), await rows('u')]).toEqual(['done', '(7)']);
+  await expect(run('INSERT INTO u VALUES (1)')).rejects.toMatchObject({ code: '23514' });
+});
+
+test('a schema can have foreign tables of another server, and identities without their index', async () => {
+  const server = ['CREATE FOREIGN DATA WRAPPER dummy', 'CREATE SERVER other FOREIGN DATA WRAPPER dummy'];
+  const { restore, run, rows } = await scene([
+    ...server,
+    'CREATE FOREIGN TABLE f (id int) SERVER other',
+    ...filled('t', 'WITH (shard = all)'),
+    'CREATE UNIQUE INDEX k ON t (id)',
+    'ALTER TABLE t REPLICA IDENTITY USING INDEX k',
+    'DROP INDEX k',
+  ]);
+  await run(...server);
+  expect([await restore(), await rows('t')]).toEqual(['done', both]);
+  const kept = "SELECT relname, relreplident FROM pg_class WHERE oid = ANY ('{f,t}'::regclass[])";
+  expect(await rows(`(${kept})`)).toBe('(f,n)(t,n)');
 });
 
 const interrupt = (): Promise<never> => Promise.reject(new Error('ended'));

@@ -32,7 +32,7 @@ import {
 import { distributeAgain, distributionsOf, withoutGenerated } from '../table-rows/distributed-tables.ts';
 import { restoreObjects } from '../table-rows/large-objects.ts';
 import { loadingRoleOf, withLoadingRole } from '../table-rows/loading-role.ts';
-import { replicaIdentitiesOf } from '../table-rows/replica-identities.ts';
+import { missingIdentities } from '../table-rows/replica-identities.ts';
 import {
   fitTables,
   keysOf,
@@ -200,13 +200,13 @@ async function createTables(
   copy: Copy,
   names: readonly string[],
 ): Promise<{ complaints: string[]; attachments: readonly string[] }> {
-  const { context, request, source, superuser, guard } = copy;
+  const { context, request, source, superuser, guard, role } = copy;
   const { notes, keep, signal } = context;
   // An interrupted attempt may have left rows, and triggers that must not fire for the next ones.
   await withTextSession(superuser, signal, (session) => dropGuardedTables(session, guard.name, signal));
   await keep({ begun: true });
   const keys = await withTextSession(source, signal, (session) => keysOf(session, names));
-  const fitting = { tables: names, guard: guardConstraint(guard), keys, shards: request.shards };
+  const fitting = { tables: names, guard: guardConstraint(guard), role, keys, shards: request.shards };
   const attachments: string[] = [];
   const complaints = await define(copy, 'pre-data', (definitions) => {
     const split = splitAttachments(definitions, names);
@@ -257,13 +257,12 @@ async function copyProperties(
   tables: readonly SelectedTable[],
   signal: AbortSignal,
 ): Promise<void> {
-  const statements = await withTextSession(source, signal, async (from) => [
-    ...(await persistenceOf(from, tables, 'distributed')),
-    ...(await replicaIdentitiesOf(from, tables, 'foreign')),
-  ]);
-  await withTextSession(target, signal, async (to) => {
-    for (const statement of statements) await to.query(statement);
-  });
+  await withTextSession(source, signal, (from) =>
+    withTextSession(target, signal, async (to) => {
+      for (const statement of await persistenceOf(from, tables, 'distributed')) await to.query(statement);
+      for (const statement of await missingIdentities(from, to, tables)) await to.query(statement);
+    }),
+  );
 }
 
 interface Pipe {

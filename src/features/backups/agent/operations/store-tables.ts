@@ -16,7 +16,7 @@ import type { SealedFolder } from '../../vault/sealed-folder.ts';
 import { parseBody } from '../../../../agent/bodies.ts';
 import { selectedObjects } from '../table-rows/large-objects.ts';
 import { readRows } from '../table-rows/read-rows.ts';
-import { replicaIdentitiesOf } from '../table-rows/replica-identities.ts';
+import { fullIdentitiesOf } from '../table-rows/replica-identities.ts';
 import { rowSecurityOf } from '../table-rows/row-security.ts';
 import { withSnapshot } from '../table-rows/snapshot.ts';
 import { storageParametersOf } from '../table-rows/storage-parameters.ts';
@@ -109,7 +109,7 @@ async function store(context: OperationContext, request: Request, folder: Sealed
     const properties = [
       ...(await persistenceOf(session, tables, 'partitioned')),
       ...(await storageParametersOf(session, tables, 'partitioned')),
-      ...(await replicaIdentitiesOf(session, tables, 'ordinary')),
+      ...(await fullIdentitiesOf(session, tables)),
     ];
     for (const statement of properties) await add(`${statement};\n`);
     for (const table of tables) for await (const lines of readRows(session, table)) await add(lines);
