@@ -340,3 +340,21 @@ test('after an update, it administers roles that it has created with an earlier 
   await abc.query('DROP ROLE veteran');
   await admin.query('DROP ROLE lent, again');
 });
+
+test("a superuser checks the rows of a table whose owner cannot use its schema, with this owner's rights", async () => {
+  for (const statement of [
+    'CREATE SCHEMA closed',
+    'CREATE TABLE closed.whole (id int NOT NULL, span int4range) PARTITION BY RANGE (id)',
+    "CREATE TABLE closed.part (id int NOT NULL, span int4range); INSERT INTO closed.part VALUES (1, '[1,2)')",
+    "CREATE FUNCTION closed.is_owner(anyelement) RETURNS boolean LANGUAGE sql IMMUTABLE AS $$SELECT current_user = 'abc'$$",
+    'ALTER TABLE closed.whole OWNER TO abc; ALTER TABLE closed.part OWNER TO abc',
+    'ALTER TABLE closed.part ADD CHECK (closed.is_owner(id))',
+    'ALTER TABLE closed.part ALTER span SET NOT NULL',
+    'ALTER TABLE closed.part ADD EXCLUDE USING gist (span WITH &&)',
+    'CREATE UNIQUE INDEX ON closed.part ((id + 1))',
+    'ALTER TABLE closed.whole ATTACH PARTITION closed.part FOR VALUES FROM (0) TO (9)',
+  ])
+    expect([statement, await outcome(admin, statement)]).toEqual([statement, 'done']);
+  expect(await outcome(admin, 'ALTER TABLE closed.part ADD CHECK (id > 1)')).toContain('is violated');
+  await admin.query('DROP SCHEMA closed CASCADE');
+});

@@ -118,13 +118,17 @@ kluster_read_as_owner(Oid relid, KlusterQueryPurpose purpose, const char *sql, E
 	CommandCounterIncrement();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	GetUserIdAndSecContext(&user, &context);
-	kluster_become_owner(relid);
+	/* The analysis runs code of users only for a literal: the checks of the domains in its type. */
+	if (strchr(sql, '\'') != NULL)
+		kluster_become_owner(relid);
 	if (purpose == KLUSTER_FOR_INDEX)
 		continue_as(GetUserId(), 0);
 	query = query_for_all_rows(relid, sql, filter);
 	/* Only after the names are resolved, because the owner may lack the privileges for their schemas. */
 	if (purpose == KLUSTER_FOR_INDEX)
 		continue_as(kluster_owner_of(relid), SECURITY_NOFORCE_RLS);
+	else
+		kluster_become_owner(relid);
 	/* Without the hook of the planner, which would add the policies of the table. The queries of functions still get theirs. */
 	found = run(standard_planner(query, sql, 0, NULL), sql, row);
 	SetUserIdAndSecContext(user, context);
