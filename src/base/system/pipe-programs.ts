@@ -22,6 +22,12 @@ export interface Piping {
 
 const shownOutput = 2000;
 
+/** The beginning has the first error, and the end the reason of an exit. */
+const shortened = (output: string): string =>
+  output.length <= 2 * shownOutput
+    ? output
+    : `${output.slice(0, shownOutput)}…${output.slice(1 - shownOutput)}`;
+
 /**
  * Sends the output of one program to another one. Returns the error output of the second program.
  * @throws KlusterError program_failed when one of them ends with an error
@@ -63,7 +69,7 @@ export async function pipePrograms({ from, to, user, change }: Piping, signal: A
 async function ended(process: ChildProcess, { command }: PipedProgram): Promise<string> {
   let complaints = '';
   process.stderr?.on('data', (part: Buffer) => {
-    complaints = `${complaints}${part.toString('utf8')}`.slice(-shownOutput);
+    complaints = shortened(`${complaints}${part.toString('utf8')}`);
   });
   const name = command.file.split('/').at(-1) ?? command.file;
   // psql quotes the rows that a server refuses.

@@ -1,11 +1,10 @@
 import { beforeAll, expect, test, vi } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
-import { tableCopy } from '../../support/fakes/table-copy.ts';
+import { both, copyScene, filled, spread } from './copy-scene.ts';
 
 /** The load of a logical restore beside triggers and DDL. */
 
 let node: ComputeNode;
-let scenes = 0;
 
 beforeAll(async () => {
   // A session looks for a deadlock only once, so a test must have closed its cycle by then.
@@ -13,30 +12,8 @@ beforeAll(async () => {
   await (await node.session()).query('CREATE DATABASE past');
 });
 
-/** Restores a new schema with these definitions. With `table` it restores only this one, and the target has the schema. */
-async function scene(definitions: readonly string[], table: string | null = null) {
-  const schema = `s${String((scenes += 1))}`;
-  const [past, present] = [await node.session('past'), await node.session()];
-  await past.query(`CREATE SCHEMA ${schema}`);
-  if (table !== null) await present.query(`CREATE SCHEMA ${schema}`);
-  for (const session of [past, present]) await session.query(`SET search_path = ${schema}`);
-  for (const definition of definitions) await past.query(definition);
-  const run = async (...statements: readonly string[]): Promise<void> => {
-    for (const statement of statements) await present.query(statement);
-  };
-  const rows = async (name: string): Promise<string> => {
-    const result = await present.query<{ v: string }>(`SELECT x::text AS v FROM ${name} AS x ORDER BY 1`);
-    return result.rows.map(({ v }) => v).join('');
-  };
-  return { restore: await tableCopy(node.address, { schema, table }), run, rows };
-}
+const scene = (definitions: readonly string[], table?: string) => copyScene(node, definitions, table);
 
-const filled = (name: string, clause = ''): string[] => [
-  `CREATE TABLE ${name} (id int PRIMARY KEY, v text) ${clause}`,
-  `INSERT INTO ${name} VALUES (1, 'a'), (2, 'b')`,
-];
-const both = '(1,a)(2,b)';
-const spread = 'WITH (distribute_by = id, partitions = 2)';
 const parent = 'CREATE TABLE t (id int PRIMARY KEY, v text) PARTITION BY RANGE (id)';
 const ranged = (clause = ''): string[] => [
   parent,
@@ -229,42 +206,6 @@ test.each(['', spread, 'WITH (shard = all)'])('tables %s keep their replica iden
   expect(await restore()).toBe('done');
   const kept = "SELECT relname, relreplident FROM pg_class WHERE oid = ANY ('{d,f,i,n}'::regclass[])";
   expect(await rows(`(${kept})`)).toBe('(d,d)(f,f)(i,i)(n,n)');
-});
-
-const grouped = [...filled('t'), 'CREATE VIEW w AS SELECT id, v FROM t GROUP BY id'];
-const undefinedView = 'has not defined this view';
-
-test('a view that needs a key has no row before it is defined', async () => {
-  const { restore, rows } = await scene(grouped);
-  const afterRows = () => expect(rows('w')).rejects.toThrow(undefinedView);
-  expect([await restore({ afterRows }), await rows('w')]).toEqual(['done', both]);
-});
-
-test('a view whose definition fails gives no row to anything', async () => {
-  const { restore, run, rows } = await scene([
-    ...grouped,
-    'CREATE MATERIALIZED VIEW m AS TABLE w',
-    'CREATE TABLE u AS SELECT w FROM w',
-  ]);
-  const afterRows = () => run('ALTER TABLE t ADD CONSTRAINT t_pkey UNIQUE (id, v)');
-  expect(await restore({ afterRows })).toContain('CREATE OR REPLACE VIEW');
-  for (const read of ['w', '(SELECT FROM w WHERE id = 1)'])
-    await expect(rows(read)).rejects.toThrow(undefinedView);
-  await expect(rows('m')).rejects.toMatchObject({ code: '55000' });
-  await run('CREATE OR REPLACE VIEW w AS TABLE t');
-  expect([await rows('w'), await rows('u')]).toEqual([both, '("(1,a)")("(2,b)")']);
-});
-
-test('a constraint can read a view that needs a key', async () => {
-  const { restore, run, rows } = await scene([
-    ...grouped,
-    `CREATE FUNCTION is_free(x int) RETURNS boolean LANGUAGE sql SECURITY DEFINER SET search_path FROM CURRENT
-       AS 'SELECT NOT EXISTS (SELECT FROM w WHERE id = x)'`,
-    'CREATE TABLE u (id int CHECK (is_free(id)))',
-    'INSERT INTO u VALUES (7)',
-  ]);
-  expect([await restore(), await rows('u')]).toEqual(['done', '(7)']);
-  await expect(run('INSERT INTO u VALUES (1)')).rejects.toMatchObject({ code: '23514' });
 });
 
 test('a schema can have foreign tables of another server, and identities without their index', async () => {

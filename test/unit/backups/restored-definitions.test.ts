@@ -6,7 +6,6 @@ const odd = 's."a ""$&\';\n\u2028.b"';
 const fitting = {
   tables: ['s.t', odd],
   guard: 'GUARD',
-  role: 'loader',
   keys: [{ table: 's.t', isPrimary: true, constraint: 'KEY' }],
   shards: { 1: '7' },
 };
@@ -35,7 +34,9 @@ test.for([
 
 test('a restore makes the placeholder of a view unreadable, and no view that is like it', () => {
   const placeholder = dump(`VIEW ${odd} AS\nSELECT\n    NULL::integer AS id`);
-  expect(fitTables(placeholder, fitting)).toMatch(/AS id\n {2}WHERE .*'loader'.*::boolean OFFSET 0;\n$/);
+  expect(fitTables(placeholder, fitting)).toMatch(
+    /AS id\n {2}WHERE .*'check_function_bodies'.*::boolean OFFSET 0;\n$/,
+  );
   const view = dump('VIEW s.v AS\n SELECT NULL::integer AS id');
   expect(fitTables(view, fitting)).toBe(view);
 });

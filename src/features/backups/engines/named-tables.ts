@@ -4,7 +4,7 @@ import { textOf, type SqlSession } from '../../../base/engines/sql.ts';
 export interface FoundTable {
   readonly schema: string;
   readonly table: string;
-  /** False for views and for partitioned tables, whose rows are in the partitions. */
+  /** False for views, for tables of other servers, and for partitioned tables, whose rows are in the partitions. */
   readonly hasRows: boolean;
 }
 
@@ -25,14 +25,16 @@ export async function tablesOf(
           AND ${inSelectedSchema}
           AND NOT EXISTS (SELECT 1 FROM pg_depend WHERE objid = pg_class.oid AND classid = 'pg_class'::regclass AND deptype = 'e')
        UNION SELECT inhrelid FROM pg_inherits JOIN found ON inhparent = found.oid)
-     SELECT nspname AS schema, relname AS name, relkind::text AS kind FROM found JOIN pg_class ON pg_class.oid = found.oid
+     SELECT nspname AS schema, relname AS name, relkind = 'r' OR srvname = 'kluster' AS has_rows
+       FROM found JOIN pg_class ON pg_class.oid = found.oid
+       LEFT JOIN pg_foreign_table ON ftrelid = found.oid LEFT JOIN pg_foreign_server ON pg_foreign_server.oid = ftserver
        JOIN pg_namespace ON pg_namespace.oid = relnamespace ORDER BY found.oid`,
     [schema, table],
   );
   return rows.map((row) => ({
     schema: textOf(row, 'schema'),
     table: textOf(row, 'name'),
-    hasRows: ['r', 'f'].includes(textOf(row, 'kind')),
+    hasRows: row['has_rows'] === true,
   }));
 }
 

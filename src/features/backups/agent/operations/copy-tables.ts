@@ -32,6 +32,8 @@ import {
 import { distributeAgain, distributionsOf, withoutGenerated } from '../table-rows/distributed-tables.ts';
 import { restoreObjects } from '../table-rows/large-objects.ts';
 import { loadingRoleOf, withLoadingRole } from '../table-rows/loading-role.ts';
+import { loadsOf } from '../table-rows/owners.ts';
+import { refreshAsReader } from '../table-rows/placeholder-views.ts';
 import { missingIdentities } from '../table-rows/replica-identities.ts';
 import {
   fitTables,
@@ -114,13 +116,18 @@ async function copyTables(copy: Copy): Promise<Static<typeof Loaded>> {
   const names = await namesOf(source, tables, signal);
   const { complaints, attachments } = await createTables(copy, names);
   const oids = await withTextSession(superuser, signal, (to) => guardedOids(to, guard.name));
-  await copyProperties(source, superuser, tables, signal);
+  await copyProperties(
+    source,
+    superuser,
+    tables.filter(({ hasRows }) => hasRows),
+    signal,
+  );
   const security = await withTextSession(source, signal, (session) =>
     rowSecurityOf(session, tables, 'everywhere'),
   );
   report({ doing: 'copying rows', done: 0, total: 0 });
-  await loadRows(copy, security);
   complaints.push(
+    ...(await loadRows(copy, security)),
     ...(await withTextSession(source, signal, (from) =>
       withTextSession(superuser, signal, (to) => restoreObjects(from, to, request)),
     )),
@@ -138,20 +145,26 @@ async function copyTables(copy: Copy): Promise<Static<typeof Loaded>> {
   return { complaints, oids: await withTextSession(superuser, signal, (to) => withoutGenerated(to, oids)) };
 }
 
+/** Returns complaints. */
 async function loadRows(
   { context, request, source, superuser, role }: Copy,
   security: readonly RowSecurity[],
-): Promise<void> {
+): Promise<readonly string[]> {
   const { signal } = context;
-  await withLoadingRole(superuser, { user: role, tables: request.tables }, signal, async (login) => {
-    await withTextSession(superuser, signal, (session) => hideRows(session, security, login.user));
-    await pipe(context, request, {
-      dump: ['--section=data', '--include-foreign-data=kluster'],
-      read: ['--quiet', '--set=ON_ERROR_STOP=1', '--file=-'],
-      password: source.password,
-      to: { ...request.to, ...login },
+  const { loads, relations, complaints } = await withTextSession(source, signal, (from) =>
+    withTextSession(superuser, signal, (to) => loadsOf(from, to, request)),
+  );
+  for (const { owner, options } of loads)
+    await withLoadingRole(superuser, { user: role, owner, relations }, signal, async (login) => {
+      await withTextSession(superuser, signal, (session) => hideRows(session, security, login.user));
+      await pipe(context, request, {
+        dump: ['--section=data', '--include-foreign-data=kluster', ...options],
+        read: ['--quiet', '--set=ON_ERROR_STOP=1', '--file=-'],
+        password: source.password,
+        to: { ...request.to, ...login },
+      });
     });
-  });
+  return complaints;
 }
 
 /** Makes the definitions that come after the rows. Returns complaints. */
@@ -183,11 +196,11 @@ async function define(
 ): Promise<string[]> {
   context.report({ doing: `copying ${section}`, done: 0, total: 0 });
   const said = await pipe(context, request, {
-    dump: [`--section=${section}`],
+    dump: [`--section=${section}`, ...selectionOptions(request)],
     read: ['--quiet', '--echo-errors'],
     password: source.password,
     to: superuser,
-    change,
+    change: (definitions) => refreshAsReader(change(definitions)),
   });
   return said === '' ? [] : [said];
 }
@@ -200,13 +213,13 @@ async function createTables(
   copy: Copy,
   names: readonly string[],
 ): Promise<{ complaints: string[]; attachments: readonly string[] }> {
-  const { context, request, source, superuser, guard, role } = copy;
+  const { context, request, source, superuser, guard } = copy;
   const { notes, keep, signal } = context;
   // An interrupted attempt may have left rows, and triggers that must not fire for the next ones.
   await withTextSession(superuser, signal, (session) => dropGuardedTables(session, guard.name, signal));
   await keep({ begun: true });
   const keys = await withTextSession(source, signal, (session) => keysOf(session, names));
-  const fitting = { tables: names, guard: guardConstraint(guard), role, keys, shards: request.shards };
+  const fitting = { tables: names, guard: guardConstraint(guard), keys, shards: request.shards };
   const attachments: string[] = [];
   const complaints = await define(copy, 'pre-data', (definitions) => {
     const split = splitAttachments(definitions, names);
@@ -281,7 +294,7 @@ async function pipe(
   { dump, read, password, to, change }: Pipe,
 ): Promise<string> {
   const { installation, user } = await instances.engines.programs('postgres');
-  const from = [...connectionOptions(request.from), ...dump, '--no-blobs', ...selectionOptions(request)];
+  const from = [...connectionOptions(request.from), ...dump, '--no-blobs'];
   const into = [...connectionOptions(to), '--no-psqlrc', ...read];
   const programs = {
     from: { command: installation.command('pg_dump', from), env: dumpEnvironment(password) },

@@ -24,6 +24,7 @@ export const Selection = {
   /** All these tables, including partitions. */
   tables: Type.Array(SelectedTable),
 };
+export type Selected = Static<Type.TObject<typeof Selection>>;
 
 /** Options of pg_dump and psql for a connection. The password is in the environment. */
 export const connectionOptions = ({ hostaddr, port, user, database }: ComputeDatabase): readonly string[] => [
@@ -37,15 +38,13 @@ export const connectionOptions = ({ hostaddr, port, user, database }: ComputeDat
 /** In quotes, because pg_dump treats unquoted names as patterns. */
 const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 
-export function selectionOptions({
-  schema,
-  table,
-  tables,
-}: Static<Type.TObject<typeof Selection>>): readonly string[] {
+export const patternOf = ({ schema, table }: SelectedTable): string => `${quoted(schema)}.${quoted(table)}`;
+
+export function selectionOptions({ schema, table, tables }: Selected): readonly string[] {
   if (schema === null) return [];
   if (table === null) return [`--schema=${quoted(schema)}`];
   // Each partition is listed too, because pg_dump exports a table without its partitions.
-  return tables.map((one) => `--table=${quoted(one.schema)}.${quoted(one.table)}`);
+  return tables.map((one) => `--table=${patternOf(one)}`);
 }
 
 /** The environment of pg_dump. Compute nodes refuse dumps without the rows if the program has its usual name. */

@@ -10,7 +10,10 @@ import { namesParameter } from './selected-tables.ts';
 interface Loading {
   /** A repeated call removes the role of an interrupted one. */
   readonly user: string;
-  readonly tables: readonly SelectedTable[];
+  /** It gets no more rights than this role. */
+  readonly owner: string;
+  /** All restored tables, views and sequences. */
+  readonly relations: readonly SelectedTable[];
 }
 
 /** @param key identifies the work */
@@ -18,13 +21,13 @@ export const loadingRoleOf = (key: string): string =>
   `kluster_load_${createHash('sha256').update(key).digest('hex').slice(0, 16)}`;
 
 /**
- * Creates a temporary role on this compute node that can write to the tables, and drops it afterwards. Rows must not be
+ * Creates a temporary role on this compute node that can write to the owner's tables, and drops it afterwards. Rows must not be
  * loaded by a superuser: CHECK constraints and triggers run functions of other users, and these could take over all
  * rights of the session, also after `SET SESSION AUTHORIZATION`.
  */
 export async function withLoadingRole<T>(
   superuser: SqlAddress,
-  { user, tables }: Loading,
+  { user, owner, relations }: Loading,
   signal: AbortSignal,
   work: (login: { readonly user: string; readonly password: string }) => Promise<T>,
 ): Promise<T> {
@@ -40,7 +43,8 @@ export async function withLoadingRole<T>(
     await dropRole(session, user);
     const name = quoteIdentifier(user);
     await session.query(`CREATE ROLE ${name} LOGIN PASSWORD ${quoteText(scramVerifier(password))}`);
-    for (const grant of await grantsFor(session, tables)) await session.query(`GRANT ${grant} TO ${name}`);
+    for (const grant of await grantsFor(session, owner, relations))
+      await session.query(`GRANT ${grant} TO ${name}`);
   });
   try {
     return await work({ user, password });
@@ -51,27 +55,23 @@ export async function withLoadingRole<T>(
 
 const cleanUpMs = 60_000;
 
-/**
- * Everything that the owner may do. With several owners, and for a superuser's tables, only the tables themselves:
- * functions of one owner would otherwise get the rights of the others.
- */
-async function grantsFor(session: SqlSession, tables: readonly SelectedTable[]): Promise<readonly string[]> {
+/** Everything that the owner may do or has revoked from itself. For a superuser, only the restored relations. */
+async function grantsFor(
+  session: SqlSession,
+  owner: string,
+  relations: readonly SelectedTable[],
+): Promise<readonly string[]> {
   const rows = await session.rows(
-    `WITH given AS (SELECT to_regclass(name)::oid AS oid FROM json_array_elements_text($1::json) AS name),
-          loaded AS (
-            SELECT oid FROM given WHERE oid IS NOT NULL
-            UNION SELECT objid FROM pg_depend JOIN given ON refobjid = given.oid JOIN pg_class ON pg_class.oid = objid
-              WHERE classid = 'pg_class'::regclass AND refclassid = 'pg_class'::regclass AND relkind = 'S')
-     SELECT DISTINCT CASE
-              WHEN NOT rolsuper AND owners.count = 1 THEN format('%I', rolname)
-              WHEN relkind = 'S' THEN format('ALL ON SEQUENCE %I.%I', nspname, relname)
-              ELSE format('ALL ON TABLE %I.%I', nspname, relname) END AS granted
-       FROM loaded JOIN pg_class ON pg_class.oid = loaded.oid JOIN pg_namespace ON pg_namespace.oid = relnamespace
-       JOIN pg_roles ON pg_roles.oid = relowner
-       CROSS JOIN (SELECT count(DISTINCT relowner) FROM loaded JOIN pg_class ON pg_class.oid = loaded.oid) AS owners
-     UNION SELECT DISTINCT format('USAGE ON SCHEMA %I', nspname)
-       FROM loaded JOIN pg_class ON pg_class.oid = loaded.oid JOIN pg_namespace ON pg_namespace.oid = relnamespace`,
-    [namesParameter(tables)],
+    `WITH owner AS (SELECT oid, rolname, rolsuper FROM pg_roles WHERE rolname = $2),
+          reached AS (
+            SELECT pg_class.oid, relkind, nspname, relname, rolsuper, relowner
+              FROM json_array_elements_text($1::json) AS name JOIN pg_class ON pg_class.oid = to_regclass(name)
+              JOIN pg_namespace ON pg_namespace.oid = relnamespace JOIN owner ON rolsuper OR owner.oid = relowner)
+     SELECT format('%I', rolname) AS granted FROM owner WHERE NOT rolsuper
+     UNION SELECT format('ALL ON %s %I.%I', CASE relkind WHEN 'S' THEN 'SEQUENCE' ELSE 'TABLE' END, nspname, relname)
+       FROM reached WHERE rolsuper OR NOT has_table_privilege(relowner, oid, CASE relkind WHEN 'S' THEN 'UPDATE' ELSE 'INSERT' END)
+     UNION SELECT format('USAGE ON SCHEMA %I', nspname) FROM reached`,
+    [namesParameter(relations), owner],
   );
   return rows.map((row) => textOf(row, 'granted'));
 }

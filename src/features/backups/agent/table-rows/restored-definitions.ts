@@ -1,5 +1,4 @@
 /** Fits the dump of the temporary cluster to the target of a logical restore. */
-import { quoteText } from '../../../../base/engines/postgres/quote.ts';
 import { textOf, type SqlSession } from '../../../../base/engines/sql.ts';
 import {
   asOrdinary,
@@ -13,14 +12,13 @@ import {
   parseCreateTable,
   withConstraint,
 } from '../../core/dump-statements.ts';
+import { unreadable } from './placeholder-views.ts';
 
 export interface Fitting {
   /** The restored tables, quoted as PostgreSQL quotes them. */
   readonly tables: readonly string[];
   /** The constraint that keeps writers out. A later statement would let them in before it. */
   readonly guard: string;
-  /** It loads the rows. */
-  readonly role: string;
   /** Of the source. */
   readonly keys: readonly Key[];
   /** Shard numbers of the source with those of the target. */
@@ -49,22 +47,14 @@ export async function keysOf(session: SqlSession, tables: readonly string[]): Pr
   }));
 }
 
-/**
- * A placeholder has one row of NULLs, and stays if the definition of its view fails. With this clause, reading it is an error. It is
- * not dropped, because restored tables can have columns of its type. For the CHECK constraints of the load it is empty, as other views are.
- * Without OFFSET the planner would see that no NULL meets a reader's condition, and skip the error.
- */
-const unreadable = (role: string): string =>
-  `\n  WHERE (CASE SESSION_USER WHEN ${quoteText(role)} THEN 'false' ELSE 'logical_restore has not defined this view: see the job' END)::boolean OFFSET 0;`;
-
 /** The definitions that come before the rows. */
-export function fitTables(dump: string, { tables, guard, role, keys, shards }: Fitting): string {
+export function fitTables(dump: string, { tables, guard, keys, shards }: Fitting): string {
   const restored = new Set(tables);
   const primaryKeys = new Map(keys.filter((key) => key.isPrimary).map((key) => [key.table, key.constraint]));
   return changeStatements(dump, (statement) => {
     // Every database of a cluster has it.
     if (statement === 'CREATE SCHEMA kluster;') return '';
-    if (isPlaceholderView(statement)) return statement.slice(0, -1) + unreadable(role);
+    if (isPlaceholderView(statement)) return unreadable(statement);
     let table = parseCreateTable(statement);
     if (table === null) return statement;
     const isMirrored = table.server !== null && table.shard === 'all';

@@ -61,7 +61,7 @@ export async function rowSecurityOf(
 
 /**
  * Hides the rows of new tables from everybody but the owner, until `secureTables` has created the policies. The loading
- * role can still write. It has the rights of the owner, unless the tables have several owners; these tables stay as they are.
+ * role can still write. It has the rights of one owner; the tables of others and of superusers stay as they are.
  */
 export async function hideRows(
   session: SqlSession,
