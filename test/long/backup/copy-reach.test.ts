@@ -196,3 +196,66 @@ test('each owner gets its rows once, and its sequences', async () => {
   }
   expect([await rows('heir'), await rows("(SELECT nextval('free') > 5000)")]).toEqual(['(7,7)', '(t)']);
 });
+
+const identified = ['CREATE TABLE p (id int GENERATED ALWAYS AS IDENTITY, v text) PARTITION BY RANGE (id)'];
+
+test.each<[string, string[], string | undefined]>([
+  [
+    'with partitions of a superuser',
+    [
+      ...asRole('ann', ...identified),
+      'CREATE TABLE p1 PARTITION OF p DEFAULT',
+      'CREATE TABLE p2 PARTITION OF p FOR VALUES FROM (-9) TO (0)',
+      'CREATE TABLE p3 PARTITION OF p FOR VALUES FROM (-99) TO (-9)',
+    ],
+    'p',
+  ],
+  [
+    'beside a larger share',
+    [
+      ...asRole('ann', `CREATE TABLE p (id int GENERATED ALWAYS AS IDENTITY, v text) ${spread}`),
+      ...Array.from({ length: 5 }, (_, n) => `CREATE VIEW v${String(n)} AS SELECT`),
+      ...filled('t'),
+    ],
+    undefined,
+  ],
+])('the identity of a partitioned table keeps its position %s', async (_, definitions, table) => {
+  const { restore, run, rows } = await scene(
+    [...definitions, "INSERT INTO p (v) VALUES ('a'), ('b')"],
+    table,
+  );
+  expect(await restore()).toBe('done');
+  await run("INSERT INTO p (v) VALUES ('c')");
+  expect(await rows('(SELECT count(DISTINCT id) FROM p)')).toBe('(3)');
+});
+
+test('a constraint can read an earlier table of another owner, if it has the privilege', async () => {
+  const { restore, rows } = await scene([
+    ...asRole('bob', ...filled('a'), 'GRANT SELECT ON a TO ann'),
+    ...asRole('ann', ...filled('b'), check('RETURN x IN (SELECT id FROM a)'), ...checked),
+  ]);
+  expect([await restore(), await rows('u')]).toEqual(['done', '(1)']);
+});
+
+test("a superuser's partition gives an inherited constraint no table of a third role", async () => {
+  const { restore, rows } = await scene([
+    ...asRole('bob', ...filled('a')),
+    ...asRole(
+      'ann',
+      check("RETURN session_user !~ '^kluster_load' OR NOT has_table_privilege('a', 'SELECT, INSERT')"),
+      'CREATE TABLE p (id int CHECK (ok(id))) PARTITION BY LIST (id)',
+    ),
+    'CREATE TABLE p1 PARTITION OF p DEFAULT',
+    'INSERT INTO p VALUES (1)',
+  ]);
+  expect([await restore(), await rows('p')]).toEqual(['done', '(1)']);
+});
+
+test('a predefined role can own a table', async () => {
+  const { restore, rows } = await scene([
+    ...filled('a'),
+    ...filled('b'),
+    'ALTER TABLE a OWNER TO pg_database_owner',
+  ]);
+  expect([await restore(), await rows('a'), await rows('b')]).toEqual(['done', both, both]);
+});

@@ -22,7 +22,7 @@ export async function copyScene(
     const result = await present.query<{ v: string }>(`SELECT x::text AS v FROM ${name} AS x ORDER BY 1`);
     return result.rows.map(({ v }) => v).join('');
   };
-  return { restore: await tableCopy(node.address, { schema, table }), run, rows, schema };
+  return { restore: await tableCopy(node.address, { schema, table }), run, rows };
 }
 
 export const filled = (name: string, clause = ''): string[] => [

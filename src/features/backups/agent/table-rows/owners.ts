@@ -1,4 +1,4 @@
-/** Divides the load of a logical restore by owners, so that no function of one owner runs with the rights of another one. */
+/** Divides the load of a logical restore by owners, so that the constraints of a table run with no more rights than its owner has. */
 import { textOf, type SqlSession } from '../../../../base/engines/sql.ts';
 import { freeSequencesOf } from '../../engines/named-tables.ts';
 import { patternOf, selectionOptions, type SelectedTable, type Selected } from './dump-program.ts';
@@ -43,19 +43,23 @@ export async function loadsOf(from: SqlSession, to: SqlSession, selected: Select
     hasRows: row['has_data'] === true && row['is_mapped'] === false,
   }));
   const mapped = relations.filter(({ isMapped }) => isMapped);
-  const loaded = relations.filter(({ hasRows }) => hasRows);
-  // The largest share is not listed, which keeps the commands short. It also has what nobody has named, such as the rows of extensions.
-  const shares = [...Map.groupBy(loaded, ({ owner }) => owner)].toSorted(
-    ([, a], [, b]) => b.length - a.length,
+  // In the order of pg_dump, as far as owners allow. With partitioned tables, because an identity is only dumped with its table.
+  const shares = [...Map.groupBy(relations, ({ owner }) => owner)].filter(([, share]) =>
+    share.some(({ hasRows }) => hasRows),
   );
-  const rest = [...mapped, ...shares.slice(1).flatMap(([, share]) => share)];
+  // The largest share is not listed, which keeps the commands short. It also has what nobody has named, such as the rows of extensions.
+  const [[largest] = []] = shares.toSorted(([, a], [, b]) => b.length - a.length);
+  const without = (tables: readonly SelectedTable[]): readonly string[] =>
+    tables.map((one) => `--exclude-table-data=${patternOf(one)}`);
   return {
-    loads: shares.map(([owner, share], place) => ({
+    loads: shares.map(([owner, share]) => ({
       owner,
-      options:
-        place === 0
-          ? [...selectionOptions(selected), ...rest.map((one) => `--exclude-table-data=${patternOf(one)}`)]
-          : share.map((one) => `--table=${patternOf(one)}`),
+      options: [
+        ...without(mapped),
+        ...(owner === largest
+          ? [...selectionOptions(selected), ...without(relations.filter((one) => one.owner !== owner))]
+          : share.map((one) => `--table=${patternOf(one)}`)),
+      ],
     })),
     relations,
     complaints: mapped.map(
