@@ -91,7 +91,7 @@ async function limited<T>(
   const { signal } = linked;
   const expire = (): void => {
     const what = restarts ? 'no progress' : 'not done';
-    linked.abort(new DOMException(`${what} within ${String(milliseconds)} ms`, 'TimeoutError'));
+    linked.abort(new DOMException(`${what} within ${String(Math.round(milliseconds))} ms`, 'TimeoutError'));
   };
   let timer = setTimeout(expire, milliseconds);
   if (restarts)

@@ -25,7 +25,6 @@ export function compare(facts: Facts, ofFeatures: CheckResult = { findings: [] }
     ...compareCatalog(facts, underWay),
     ...compareAgents(facts, underWay),
     ...ofFeatures.findings,
-    ...compareCertificates(facts.certificateProblems),
     ...settled.flatMap((shard) => compareShard(shard)),
     ...compareLimits(facts, comps),
     ...comps.flatMap((comp) =>
@@ -34,6 +33,8 @@ export function compare(facts: Facts, ofFeatures: CheckResult = { findings: [] }
         settled.filter(({ cluster }) => cluster.id === comp.clusterId),
       ),
     ),
+    // Last, because a lost machine has more urgent findings.
+    ...compareCertificates(facts.certificateProblems),
   ];
   const troubles = facts.troubles.filter(
     ({ clusterId, where }) => where !== 'pair' && !underWay.cluster(clusterId),

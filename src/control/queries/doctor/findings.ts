@@ -32,7 +32,7 @@ const remedies = {
     'The job that created the node has failed. The manager rebuilds a storage node of an rbr or mgr shard. Delete other nodes.',
   node_not_serving: 'Start the node with control_instance, or rebuild it.',
   node_silent:
-    'Check the server and its log. If it is a primary, the shard fails over as soon as it is certain that no write is lost.',
+    'Check the server and its log. If it is a primary, the shard fails over as soon as it is certain that no write is lost. If its machine is gone for good, run `kluster machine replace`.',
   node_count: 'Consoles show a wrong number of nodes. Adding or removing a node of the shard corrects this.',
   node_map: 'Consoles show a wrong primary. The next switchover corrects this.',
   roles: 'A shard must have exactly one primary. Read manager.log before you change anything.',
@@ -69,7 +69,7 @@ const remedies = {
     'The compute node applies no later DDL. If the error lasts, the manager makes the node anew. If this job fails too, remove the cause of the error.',
   definitions_differ:
     'The manager makes the node anew, unless it only has additional objects from kluster.local_ddl. kluster rebuild-comp does it in any case.',
-  definitions_not_compared: 'Run the doctor again when no DDL runs.',
+  definitions_not_compared: 'Run the doctor again when all machines answer and no DDL runs.',
   role_missing:
     'Applications cannot log in. Create the role on the compute node, or remove the node and add it again.',
   log_table_missing:

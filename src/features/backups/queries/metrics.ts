@@ -61,7 +61,7 @@ export const backupGauges = defineGauges(
     },
     {
       name: 'kluster_backup_restore_seconds',
-      help: 'How long the test restore of the newest backup took',
+      help: 'How long the test restore of the newest backup took, summed over its shards',
       labelNames: ['cluster'],
       samples: (backups) =>
         backups.flatMap(({ clusterName: cluster, trial }) =>

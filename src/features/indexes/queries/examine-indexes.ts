@@ -102,7 +102,7 @@ export async function examineIndexes(
 
 function leftOut(tables: readonly string[]): string {
   const more = tables.length > namesShown ? ` and ${String(tables.length - namesShown)} more` : '';
-  return `these tables were too large or locked: ${tables.slice(0, namesShown).join(', ')}${more}`;
+  return `these tables were locked, or the time did not suffice for them: ${tables.slice(0, namesShown).join(', ')}${more}`;
 }
 
 /** @returns false if a table is locked, or the time is over */
