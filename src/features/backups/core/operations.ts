@@ -58,5 +58,5 @@ export const TriedImage = Type.Object({
 });
 export type TriedImage = Static<typeof TriedImage>;
 
-/** Result of the operation: errors of definitions that could not be copied. Rows are always complete. */
+/** Result of the operation: errors of definitions that could not be copied, and mapped tables, which get no rows. */
 export const CopiedTables = Type.Object({ complaints: Type.Array(Type.String()) });
