@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from 'vitest';
 import { startComputeNode, type ComputeNode } from '../../support/compute-node.ts';
-import { both, copyScene, filled, spread } from './copy-scene.ts';
+import { asRole, both, copyScene, filled, spread } from './copy-scene.ts';
 
 /** What the load of a logical restore reads and writes beside its own rows: views, and the tables of other owners and servers. */
 
@@ -14,14 +14,6 @@ beforeAll(async () => {
 });
 
 const scene = (definitions: readonly string[], table?: string) => copyScene(node, definitions, table);
-const inSchema = (statement: string): string =>
-  `DO $do$ BEGIN EXECUTE format($s$${statement}$s$, current_schema); END $do$`;
-const asRole = (role: string, ...statements: readonly string[]): string[] => [
-  inSchema(`GRANT ALL ON SCHEMA %I TO ${role}`),
-  `SET ROLE ${role}`,
-  ...statements,
-  'RESET ROLE',
-];
 const check = (body: string, kind = ''): string =>
   `CREATE FUNCTION ok(x int) RETURNS boolean LANGUAGE plpgsql ${kind} SET search_path FROM CURRENT AS $$ BEGIN ${body}; END $$`;
 const checked = ['CREATE TABLE u (id int CHECK (ok(id)))', 'INSERT INTO u VALUES (1)'];

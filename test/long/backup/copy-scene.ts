@@ -31,3 +31,13 @@ export const filled = (name: string, clause = ''): string[] => [
 ];
 export const both = '(1,a)(2,b)';
 export const spread = 'WITH (distribute_by = id, partitions = 2)';
+
+/** Its `%I` is the schema of the scene. */
+const inSchema = (statement: string): string =>
+  `DO $do$ BEGIN EXECUTE format($s$${statement}$s$, current_schema); END $do$`;
+export const asRole = (role: string, ...statements: readonly string[]): string[] => [
+  inSchema(`GRANT ALL ON SCHEMA %I TO ${role}`),
+  `SET ROLE ${role}`,
+  ...statements,
+  'RESET ROLE',
+];

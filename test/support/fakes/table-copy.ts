@@ -29,7 +29,7 @@ const { signal } = new AbortController();
  */
 export async function tableCopy(
   { hostaddr, port, user, password }: SqlAddress,
-  selection: { readonly schema: string; readonly table: string | null },
+  selection: { readonly schema: string | null; readonly table: string | null },
 ): Promise<(hooks?: Hooks) => Promise<string>> {
   const from = { hostaddr, port, user, database: 'past' };
   const request = {
@@ -38,22 +38,23 @@ export async function tableCopy(
     sealedPasswords: seal(secret, 'operation-passwords', JSON.stringify({ from: password, to: password })),
     ...selection,
     tables: await withTextSession({ ...from, password }, signal, (session) => tablesOf(session, selection)),
-    guard: `guard_${selection.schema}_`,
+    guard: `guard_${selection.schema ?? ''}_`,
     shards: { 1: '1', 2: '2' },
   };
   let notes: Json = null;
   return (hooks = {}) => {
     let doing: string | undefined;
+    let afterRows: Promise<unknown> | undefined;
     const report = (progress: { readonly doing: string }): void => void ({ doing } = progress);
     const programs = async () => {
-      if (doing === 'copying post-data') await hooks.afterRows?.();
+      if (doing === 'copying post-data') await (afterRows ??= hooks.afterRows?.());
       return { installation: await postgresWithExtension(), user: await engineUser() };
     };
     const keep = async (kept: Json): Promise<void> => {
       notes = kept;
       if (Check(CopiedTables, kept)) await hooks.afterLoad?.();
     };
-    const context = { key: selection.schema, secret, signal, notes, keep, report };
+    const context = { key: request.guard, secret, signal, notes, keep, report };
     return copyTablesOperation
       .run(partly({ ...context, instances: { engines: { programs } } }), request)
       .then((result) => ['done', ...Parse(CopiedTables, result).complaints].join(': '), errorText);

@@ -337,7 +337,7 @@ export class PostgresInstance implements EngineInstance {
       user: localRole,
       database: 'postgres',
       // A function of an application must not take the place of a built-in one.
-      options: `${sessionOptions} -c search_path=pg_catalog,pg_temp -c role=none`,
+      options: `${sessionOptions} -c search_path=pg_catalog,pg_temp`,
     };
   }
 }

@@ -21,9 +21,13 @@ const settings: Readonly<Record<string, string>> = {
   extra_float_digits: '1',
 };
 
-/** The settings as options of a connection, such as PGOPTIONS. */
+/** The counterpart of `ownRole` for programs. */
+export const ownRoleOption = '-c role=none';
+
+/** The settings as options of a connection of Kluster's own accounts, such as PGOPTIONS. */
 export const sessionOptions = Object.entries(settings)
   .map(([name, value]) => `-c ${name}=${value.replaceAll(' ', String.raw`\ `)}`)
+  .concat(ownRoleOption)
   .join(' ');
 
 /** A statement that makes these settings and some more. It skips those that the server does not know. */

@@ -41,7 +41,7 @@ const marksInItem = 200;
 const partLength = 1024 * 1024;
 
 /** The owner of a database can set these for all its sessions. */
-const options = `${sessionOptions} -c role=none -c lc_monetary=C -c kluster.show_foreign_tables=off`;
+const options = `${sessionOptions} -c lc_monetary=C -c kluster.show_foreign_tables=off`;
 
 /** Only the mode for pg_upgrade keeps the numbers and the order of columns, on which the tables on the shards depend. */
 async function dumpOf(

@@ -32,8 +32,8 @@ import {
 import { distributeAgain, distributionsOf, withoutGenerated } from '../table-rows/distributed-tables.ts';
 import { restoreObjects } from '../table-rows/large-objects.ts';
 import { loadingRoleOf, withLoadingRole } from '../table-rows/loading-role.ts';
+import { hasMaterializedViews, onlyRefreshes, withoutRefreshes } from '../table-rows/materialized-views.ts';
 import { loadsOf } from '../table-rows/owners.ts';
-import { refreshAsReader } from '../table-rows/placeholder-views.ts';
 import { missingIdentities } from '../table-rows/replica-identities.ts';
 import {
   fitTables,
@@ -142,6 +142,8 @@ async function copyTables(copy: Copy): Promise<Static<typeof Loaded>> {
       complaints.push(...refused, ...(await changedTypes(from, to, names)));
     }),
   );
+  if (await withTextSession(source, signal, hasMaterializedViews))
+    complaints.push(...(await define(copy, 'post-data', onlyRefreshes)));
   return { complaints, oids: await withTextSession(superuser, signal, (to) => withoutGenerated(to, oids)) };
 }
 
@@ -156,7 +158,9 @@ async function loadRows(
   );
   for (const { owner, options } of loads)
     await withLoadingRole(superuser, { user: role, owner, relations }, signal, async (login) => {
-      await withTextSession(superuser, signal, (session) => hideRows(session, security, login.user));
+      await withTextSession(superuser, signal, (session) =>
+        hideRows(session, security, { loadingRole: role, owner }),
+      );
       await pipe(context, request, {
         dump: ['--section=data', '--include-foreign-data=kluster', ...options],
         read: ['--quiet', '--set=ON_ERROR_STOP=1', '--file=-'],
@@ -176,11 +180,12 @@ async function completeTables(
   const { context, source, superuser } = copy;
   const { signal } = context;
   const keys = await withTextSession(superuser, signal, (session) => keysOf(session, names));
-  if (attachments.length === 0) return define(copy, 'post-data', (dump) => withoutKeys(dump, keys));
+  const wanted = (dump: string): string => withoutRefreshes(withoutKeys(dump, keys));
+  if (attachments.length === 0) return define(copy, 'post-data', wanted);
   const inherited = await withTextSession(source, signal, (from) =>
     partitionIndexes(from, attachments, 'inherited'),
   );
-  const split = (dump: string) => splitAfterIndexes(withoutKeys(dump, keys), inherited);
+  const split = (dump: string) => splitAfterIndexes(wanted(dump), inherited);
   return [
     ...(await define(copy, 'post-data', (dump) => split(dump).indexes)),
     ...(await attachPartitions(superuser, attachments, inherited, signal)),
@@ -200,7 +205,7 @@ async function define(
     read: ['--quiet', '--echo-errors'],
     password: source.password,
     to: superuser,
-    change: (definitions) => refreshAsReader(change(definitions)),
+    change,
   });
   return said === '' ? [] : [said];
 }

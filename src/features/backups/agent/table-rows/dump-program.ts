@@ -1,5 +1,6 @@
 import Type, { type Static } from 'typebox';
 import { databaseArgument } from '../../../../base/engines/postgres/quote.ts';
+import { ownRoleOption } from '../../../../base/engines/postgres/session-settings.ts';
 
 /** A database of a compute node. */
 export const ComputeDatabase = Type.Object({
@@ -50,5 +51,6 @@ export function selectionOptions({ schema, table, tables }: Selected): readonly 
 /** The environment of pg_dump. Compute nodes refuse dumps without the rows if the program has its usual name. */
 export const dumpEnvironment = (password: string) => ({
   PGPASSWORD: password,
+  PGOPTIONS: ownRoleOption,
   PGAPPNAME: 'pg_dump of kluster',
 });

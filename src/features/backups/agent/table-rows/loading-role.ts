@@ -55,22 +55,25 @@ export async function withLoadingRole<T>(
 
 const cleanUpMs = 60_000;
 
-/** Everything that the owner may do or has revoked from itself. For a superuser or a predefined role, only its restored relations. */
+/** Everything that the owner may do or has revoked from itself. For a superuser or a predefined role, only its restored relations, and for a superuser the schemas of all. */
 async function grantsFor(
   session: SqlSession,
   owner: string,
   relations: readonly SelectedTable[],
 ): Promise<readonly string[]> {
   const rows = await session.rows(
-    `WITH owner AS (SELECT oid, rolname, rolsuper OR starts_with(rolname, 'pg_') AS is_special FROM pg_roles WHERE rolname = $2),
+    `WITH owner AS (SELECT oid, rolname, rolsuper, rolsuper OR starts_with(rolname, 'pg_') AS is_special FROM pg_roles WHERE rolname = $2),
           reached AS (
-            SELECT pg_class.oid, relkind, nspname, relname, is_special, relowner
+            SELECT pg_class.oid, relkind, nspname, relname, is_special, relowner, relowner = owner.oid AS is_own
               FROM json_array_elements_text($1::json) AS name JOIN pg_class ON pg_class.oid = to_regclass(name)
-              JOIN pg_namespace ON pg_namespace.oid = relnamespace JOIN owner ON owner.oid = relowner)
+              JOIN pg_namespace ON pg_namespace.oid = relnamespace JOIN owner ON owner.oid = relowner OR rolsuper)
      SELECT format('%I', rolname) AS granted FROM owner WHERE NOT is_special
      UNION SELECT format('ALL ON %s %I.%I', CASE relkind WHEN 'S' THEN 'SEQUENCE' ELSE 'TABLE' END, nspname, relname)
-       FROM reached WHERE is_special OR NOT has_table_privilege(relowner, oid, CASE relkind WHEN 'S' THEN 'UPDATE' ELSE 'INSERT' END)
-     UNION SELECT format('USAGE ON SCHEMA %I', nspname) FROM reached`,
+       FROM reached
+      WHERE is_own AND (is_special OR NOT has_table_privilege(relowner, oid, CASE relkind WHEN 'S' THEN 'UPDATE' ELSE 'INSERT' END))
+     UNION SELECT format('USAGE ON SCHEMA %I', nspname) FROM reached
+     UNION SELECT format('CONNECT ON DATABASE %I', current_database())
+      WHERE NOT has_database_privilege('public', current_database(), 'CONNECT')`,
     [namesParameter(relations), owner],
   );
   return rows.map((row) => textOf(row, 'granted'));

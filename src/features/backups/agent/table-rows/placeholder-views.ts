@@ -2,7 +2,6 @@
  * pg_dump gives a view that can only be defined after the rows a placeholder with one row of NULLs. It stays if the definition fails,
  * and cannot be dropped, because restored tables can have columns of its type.
  */
-import { changeStatements } from '../../core/dump-statements.ts';
 
 /** Every dump turns it off. */
 const setting = 'check_function_bodies';
@@ -13,11 +12,3 @@ const setting = 'check_function_bodies';
  */
 export const unreadable = (placeholder: string): string =>
   `${placeholder.slice(0, -1)}\n  WHERE (CASE current_setting('${setting}') WHEN 'off' THEN 'true' ELSE 'logical_restore has not defined this view: see the job' END)::boolean OFFSET 0;`;
-
-/** A materialized view would keep the row of a placeholder. */
-export const refreshAsReader = (dump: string): string =>
-  changeStatements(dump, (statement) =>
-    statement.startsWith('REFRESH MATERIALIZED VIEW ')
-      ? `SET ${setting} = on;\n${statement}\nSET ${setting} = off;`
-      : statement,
-  );

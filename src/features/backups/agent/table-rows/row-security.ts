@@ -66,15 +66,15 @@ export async function rowSecurityOf(
 export async function hideRows(
   session: SqlSession,
   wanted: readonly RowSecurity[],
-  loadingRole: string,
+  { loadingRole, owner }: { readonly loadingRole: string; readonly owner: string },
 ): Promise<void> {
   const tables = wanted.filter(({ part }) => part === 'ENABLE').map(({ table }) => table);
   const rows = await session.rows(
     `SELECT format('ALTER TABLE %s %s ROW LEVEL SECURITY', pg_class.oid::regclass, change) AS statement
        FROM json_array_elements_text($1::json) AS name JOIN pg_class ON pg_class.oid = to_regclass(name)
        CROSS JOIN LATERAL (VALUES ('ENABLE', NOT relrowsecurity), ('NO FORCE', relforcerowsecurity)) AS changes (change, is_needed)
-      WHERE is_needed AND pg_has_role($2::name, relowner, 'USAGE')`,
-    [JSON.stringify(tables), loadingRole],
+      WHERE is_needed AND pg_get_userbyid(relowner) = $3 AND pg_has_role($2::name, relowner, 'USAGE')`,
+    [JSON.stringify(tables), loadingRole, owner],
   );
   for (const row of rows) await session.query(textOf(row, 'statement'));
 }
