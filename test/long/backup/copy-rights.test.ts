@@ -51,6 +51,30 @@ test("the load of a superuser's member does not lock that superuser's table", as
   expect([await restore(), await rows('a'), await rows('b')]).toEqual(['done', both, both]);
 });
 
+const ownedBy = (table: string, role: string): string => `ALTER TABLE ${table} OWNER TO ${role}`;
+const partitioned = [
+  'CREATE TABLE a (id int PRIMARY KEY, v text) PARTITION BY LIST (id)',
+  'CREATE TABLE part PARTITION OF a DEFAULT',
+  ...secured('a', 'id = 1').slice(1),
+];
+
+test.each([
+  ['a superuser', secured('a', 'id = 1')],
+  ['a superuser, distributed', secured('a', 'id = 1', spread)],
+  ['another role', [...secured('a', 'id = 1'), ownedBy('a', 'ann')]],
+  ['a role without partitions', [...partitioned, ownedBy('a', 'ann')]],
+  ['a predefined role, partitioned', [...partitioned, ownedBy('a', 'pg_database_owner')]],
+])('no row shows before the policies exist: the table of %s', async (_, definitions) => {
+  const scene = await copyScene(node, [...asRole('bob'), ...definitions]);
+  const ofBob = async (): Promise<string> => {
+    await scene.run('SET ROLE bob');
+    return scene.rows('a').finally(() => scene.run('RESET ROLE'));
+  };
+  const seen: string[] = [];
+  const result = await scene.restore({ afterRows: async () => seen.push(await ofBob()) });
+  expect([result, seen, await ofBob(), await scene.rows('a')]).toEqual(['done', [''], '(1,a)', both]);
+});
+
 const view = 'CREATE MATERIALIZED VIEW m AS TABLE a';
 const forced = 'ALTER TABLE a FORCE ROW LEVEL SECURITY';
 

@@ -42,7 +42,7 @@ import {
   splitAttachments,
   withoutKeys,
 } from '../table-rows/restored-definitions.ts';
-import { hideRows, rowSecurityOf, secureTables, type RowSecurity } from '../table-rows/row-security.ts';
+import { hideRows, rowSecurityOf, secureTables } from '../table-rows/row-security.ts';
 import { namesParameter } from '../table-rows/selected-tables.ts';
 import { storageParametersOf } from '../table-rows/storage-parameters.ts';
 import { persistenceOf } from '../table-rows/unlogged-tables.ts';
@@ -125,9 +125,10 @@ async function copyTables(copy: Copy): Promise<Static<typeof Loaded>> {
   const security = await withTextSession(source, signal, (session) =>
     rowSecurityOf(session, tables, 'everywhere'),
   );
+  await withTextSession(superuser, signal, (session) => hideRows(session, security));
   report({ doing: 'copying rows', done: 0, total: 0 });
   complaints.push(
-    ...(await loadRows(copy, security)),
+    ...(await loadRows(copy)),
     ...(await withTextSession(source, signal, (from) =>
       withTextSession(superuser, signal, (to) => restoreObjects(from, to, request)),
     )),
@@ -148,26 +149,20 @@ async function copyTables(copy: Copy): Promise<Static<typeof Loaded>> {
 }
 
 /** Returns complaints. */
-async function loadRows(
-  { context, request, source, superuser, role }: Copy,
-  security: readonly RowSecurity[],
-): Promise<readonly string[]> {
+async function loadRows({ context, request, source, superuser, role }: Copy): Promise<readonly string[]> {
   const { signal } = context;
   const { loads, relations, complaints } = await withTextSession(source, signal, (from) =>
     withTextSession(superuser, signal, (to) => loadsOf(from, to, request)),
   );
   for (const { owner, options } of loads)
-    await withLoadingRole(superuser, { user: role, owner, relations }, signal, async (login) => {
-      await withTextSession(superuser, signal, (session) =>
-        hideRows(session, security, { loadingRole: role, owner }),
-      );
-      await pipe(context, request, {
+    await withLoadingRole(superuser, { user: role, owner, relations }, signal, (login) =>
+      pipe(context, request, {
         dump: ['--section=data', '--include-foreign-data=kluster', ...options],
         read: ['--quiet', '--set=ON_ERROR_STOP=1', '--file=-'],
         password: source.password,
         to: { ...request.to, ...login },
-      });
-    });
+      }),
+    );
   return complaints;
 }
 

@@ -42,7 +42,10 @@ export async function withLoadingRole<T>(
   await asSuperuser(async (session) => {
     await dropRole(session, user);
     const name = quoteIdentifier(user);
-    await session.query(`CREATE ROLE ${name} LOGIN PASSWORD ${quoteText(scramVerifier(password))}`);
+    const [found] = await session.rows('SELECT rolsuper FROM pg_roles WHERE rolname = $1', [owner]);
+    // The rows are hidden already, and the role must not be a member of a superuser.
+    const bypass = found?.['rolsuper'] === true ? 'BYPASSRLS' : 'NOBYPASSRLS';
+    await session.query(`CREATE ROLE ${name} LOGIN ${bypass} PASSWORD ${quoteText(scramVerifier(password))}`);
     for (const grant of await grantsFor(session, owner, relations))
       await session.query(`GRANT ${grant} TO ${name}`);
   });
@@ -55,7 +58,10 @@ export async function withLoadingRole<T>(
 
 const cleanUpMs = 60_000;
 
-/** Everything that the owner may do or has revoked from itself. For a superuser or a predefined role, only its restored relations, and for a superuser the schemas of all. */
+/**
+ * Everything that the owner may do or has revoked from itself. For a superuser or a predefined role, only its restored relations. A
+ * superuser also has the schemas of the others.
+ */
 async function grantsFor(
   session: SqlSession,
   owner: string,

@@ -61,20 +61,16 @@ export async function rowSecurityOf(
 
 /**
  * Hides the rows of new tables from everybody but the owner, until `secureTables` has created the policies. The loading
- * role can still write. It has the rights of one owner; the tables of others and of superusers stay as they are.
+ * role can still write, as a member of the owner or with BYPASSRLS. For a predefined role it has neither, so such tables stay as they are.
  */
-export async function hideRows(
-  session: SqlSession,
-  wanted: readonly RowSecurity[],
-  { loadingRole, owner }: { readonly loadingRole: string; readonly owner: string },
-): Promise<void> {
+export async function hideRows(session: SqlSession, wanted: readonly RowSecurity[]): Promise<void> {
   const tables = wanted.filter(({ part }) => part === 'ENABLE').map(({ table }) => table);
   const rows = await session.rows(
     `SELECT format('ALTER TABLE %s %s ROW LEVEL SECURITY', pg_class.oid::regclass, change) AS statement
        FROM json_array_elements_text($1::json) AS name JOIN pg_class ON pg_class.oid = to_regclass(name)
        CROSS JOIN LATERAL (VALUES ('ENABLE', NOT relrowsecurity), ('NO FORCE', relforcerowsecurity)) AS changes (change, is_needed)
-      WHERE is_needed AND pg_get_userbyid(relowner) = $3 AND pg_has_role($2::name, relowner, 'USAGE')`,
-    [JSON.stringify(tables), loadingRole, owner],
+      WHERE is_needed AND (relkind = 'p' OR NOT starts_with(pg_get_userbyid(relowner), 'pg_'))`,
+    [JSON.stringify(tables)],
   );
   for (const row of rows) await session.query(textOf(row, 'statement'));
 }
